@@ -97,7 +97,7 @@ fn unreadable_files_are_errors_with_line_and_fix() {
         (FRESH_READ.replace("1}\n{", "1\n{"), "--model register", "line 1: invalid JSON"),
         (String::new(), "--model register", "it is empty: expected events such as"),
         (" \r\n".to_owned(), "--model list-append", "it is empty: expected events such as"),
-        ("[]".to_owned(), "--model register", "it contains no operations of clients: expected events such as"),
+        ("[]".to_owned(), "--model register", "it contains no client operations: expected events such as"),
     ] {
         let (status, text) = files.check(content, options);
         assert!(status == 2 && text.contains(&format!("error: failed to check history: {reason}")), "{reason}");

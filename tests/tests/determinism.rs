@@ -68,7 +68,7 @@ fn counter_shared_between_runs_is_detected() {
                 "not deterministic: seed 0x",
                 "-> server #5, 8 bytes ",
                 "task `main` of client, spawned at tests/tests/determinism.rs:",
-                "likely culprit: other contents",
+                "likely culprit: the contents or their order differ",
                 "a static or lazily built value that outlives a run (a counter",
             ],
         );

@@ -81,7 +81,7 @@ fn describe(bytes: &Range<usize>, messages: &Messages) -> Option<String> {
         left -= equal.len();
     }
     let unknown = bytes.end.saturating_sub(within.last()?.0.end);
-    parts.extend((unknown > 0).then(|| format!("{unknown} further bytes")));
+    parts.extend((unknown > 0).then(|| format!("{unknown} more bytes")));
     Some(parts.join("; "))
 }
 
@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(text(0..10).unwrap(), "A");
         assert_eq!(text(5..35).unwrap(), "A (rest); 2 × B; C (start)");
         assert_eq!(text(12..14).unwrap(), "B (continued)");
-        assert_eq!(text(30..45).unwrap(), "C; 5 further bytes");
+        assert_eq!(text(30..45).unwrap(), "C; 5 more bytes");
         assert_eq!(text(40..45), None);
     }
 }

@@ -161,7 +161,7 @@ fn missing_sync_in_the_first_start_fails_and_replays() {
     for missing in [Missing::FileSync, Missing::FolderSync, Missing::LastFolderSync] {
         let found = search(8).run(starting(missing));
         assert!(found.plan().unwrap().to_string().starts_with("e0 at "), "{found:?}");
-        assert!(found.report().unwrap().contains("it lies in the start-up"), "{found:?}");
+        assert!(found.report().unwrap().contains("it occurs during startup"), "{found:?}");
         let replay = Search::new("crash points").replay(found.token().unwrap()).unwrap();
         assert_eq!(replay.run(starting(missing)).failure(), found.failure());
         replay.run(starting(Missing::Nothing)).assert_held();

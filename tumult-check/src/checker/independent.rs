@@ -50,14 +50,14 @@ pub(super) fn split(history: &mut RecordedHistory, kind: Kind) -> Result<(), Rea
         let refuse =
             |reason: String| Err(ReadError::new(call.line, reason + ": correct it, or remove `--independent`"));
         if !call.key.is_null() {
-            return refuse(format!("`{}` has the field `key` already", call.f));
+            return refuse(format!("`{}` already has the field `key`", call.f));
         }
         if pair(&call.value).is_none() {
-            return refuse(format!("the value of `{}` is no pair `[key value]`", call.f));
+            return refuse(format!("the value of `{}` is not a pair `[key value]`", call.f));
         }
         if let Outcome::Ok(answer) = &mut operation.outcome {
             if !is_answer(call, answer, kind) {
-                return refuse(format!("the answer to `{}` is no pair with the key {}", call.f, call.value[0]));
+                return refuse(format!("the reply to `{}` is not a pair with the key {}", call.f, call.value[0]));
             }
             if answer.is_array() {
                 *answer = answer[1].take();

@@ -18,7 +18,7 @@ pub(super) fn recording(recording: &Recording, kind: Kind, text: &str) -> Result
         return whole(format!("it is empty: {EXAMPLE}"));
     }
     if operations.is_empty() {
-        return whole(format!("it contains no operations of clients: {EXAMPLE}"));
+        return whole(format!("it contains no client operations: {EXAMPLE}"));
     }
     if let Some(flaw) = &recording.flaw {
         return Err(flaw.clone().quoting(text));
@@ -34,7 +34,7 @@ pub(super) fn recording(recording: &Recording, kind: Kind, text: &str) -> Result
     let shows_something =
         |answer: &Value| !kind.has_transactions() || answer.as_array().is_none_or(|it| !it.is_empty());
     if !operations.iter().filter_map(|operation| operation.outcome.answer()).any(shows_something) {
-        return whole("no operation succeeded, so there is nothing to check: look at the errors of the clients".into());
+        return whole("no operation succeeded, so there is nothing to check: look at the clients' errors".into());
     }
     Ok(())
 }

@@ -50,7 +50,7 @@ impl Events {
         let process = match field("process") {
             Value::Null => None,
             Value::String(name) if name == "nemesis" => return Ok(()),
-            value => Some(whole(&value).ok_or_else(|| invalid("process", &value, "a number from 0"))?),
+            value => Some(whole(&value).ok_or_else(|| invalid("process", &value, "a non-negative integer"))?),
         };
         let kind = field("type");
         let name = kind.as_str().map(|name| name.rsplit('/').next().unwrap_or(name).trim().to_ascii_lowercase());
@@ -69,7 +69,9 @@ impl Events {
         let time = match field("time") {
             // Jepsen's library of histories writes -1 for a missing time.
             value if value.is_null() || value == -1 => None,
-            value => Some(whole(&value).ok_or_else(|| invalid("time", &value, "nanoseconds from 0"))?),
+            value => {
+                Some(whole(&value).ok_or_else(|| invalid("time", &value, "a non-negative number of nanoseconds"))?)
+            }
         };
         self.flaw = self.flaw.take().or(misspelt);
         self.has_process |= process.is_some();

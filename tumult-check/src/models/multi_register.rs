@@ -138,7 +138,7 @@ where
 
     fn output(input: &Self::Input, answer: &Value) -> Result<Self::Output, String> {
         let output = steps(answer)?;
-        let other = || format!("the answer {answer} has other operations than its request: record the same ones");
+        let other = || format!("the reply {answer} and its request have different operations: record the same ones");
         is_answer(input, &output).then_some(output).ok_or_else(other)
     }
 

@@ -38,7 +38,7 @@ impl fmt::Display for HistoryError {
         match &self.problem {
             Problem::Unsorted => write!(
                 f,
-                "transaction {index} was invoked before the transaction in front of it: \
+                "transaction {index} was invoked before the preceding transaction: \
                  sort the operations by the time of their invocation"
             ),
             Problem::CompletedBeforeInvoked => {

@@ -14,8 +14,8 @@ fn pairs_are_independent_keys_if_nothing_else_makes_sense() {
     let other_key = history("read [0 nil] > [1 3]");
     expect(&register, &other_key, 1, "add `--independent`");
     register.independent = Some(true);
-    expect(&register, &other_key, 2, "line 7: the answer to `read` is no pair with the key 0");
-    expect(&register, &serial(&["write 1"]), 2, "is no pair");
+    expect(&register, &other_key, 2, "line 7: the reply to `read` is not a pair with the key 0");
+    expect(&register, &serial(&["write 1"]), 2, "is not a pair");
     register.independent = Some(false);
     expect(&register, &history("read [0 nil] > [0 1]"), 1, "not linearizable: ");
 }

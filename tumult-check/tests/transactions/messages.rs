@@ -80,10 +80,7 @@ fn cyclic_versions_are_explained_with_their_evidence() {
 #[test]
 fn a_malformed_history_is_refused_with_the_reason_and_the_fix() {
     for (history, reason) in [
-        (
-            "1@5-6 ax1; 2@4-5 ax2",
-            "transaction 1 was invoked before the transaction in front of it: sort the operations",
-        ),
+        ("1@5-6 ax1; 2@4-5 ax2", "transaction 1 was invoked before the preceding transaction: sort the operations"),
         ("1@5-4 ax1", "transaction 0 completed before it was invoked: check the times"),
         (
             "1@0-5 ax1; 1@4-6 ax2",

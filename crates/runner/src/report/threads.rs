@@ -123,7 +123,7 @@ pub(crate) fn words(step: &Step) -> String {
         Act::Starts((0, number)) => format!("starts thread {number}"),
         Act::Starts((_, 0)) => "starts a process".to_owned(),
         Act::Starts(_) => "starts a thread".to_owned(),
-        Act::Random(_) if step.caller.seeds_map => "draws the seed of its hash maps".to_owned(),
+        Act::Random(_) if step.caller.seeds_map => "generates the seed of its hash maps".to_owned(),
         Act::Random(_) => "reads random bytes".to_owned(),
         Act::Clock => "reads the calendar time".to_owned(),
         Act::Lists(path) => format!("lists {path}"),
@@ -161,7 +161,7 @@ pub(crate) fn operation(step: &Step) -> String {
     match (name.filter(|_| !is_plain(step)), &step.act) {
         (Some(name), _) => format!("`{name}`"),
         (None, Act::Call(name)) => format!("`{name}`"),
-        (None, _) => "an access to memory".to_owned(),
+        (None, _) => "a memory access".to_owned(),
     }
 }
 

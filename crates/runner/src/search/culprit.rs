@@ -52,13 +52,13 @@ impl Divergence {
                 "only one of the runs does this: a branch depends on a value from outside the simulation"
             }
             (Some(one), Some(other)) if one.at_ns != other.at_ns => {
-                "the same event happens at another time: a delay depends on a value from outside the simulation"
+                "the same event happens at a different time: a delay depends on a value from outside the simulation"
             }
             (Some(one), Some(_)) => match &*one.kind {
-                "draw" => "random values are drawn in another order or number: earlier code iterates in another order",
-                "spawn" | "poll" | "end" => "another task runs first: tasks are spawned or woken in another order",
+                "draw" => "the order or number of random values differs: earlier code iterates in a different order",
+                "spawn" | "poll" | "end" => "another task runs first: tasks are spawned or woken in a different order",
                 "send" | "deliver" | "disk" | "note" | "point" | "site" => {
-                    "other contents or another order: it depends on a value, or on an iteration order, from outside \
+                    "the contents or their order differ: the event depends on a value, or on an iteration order, from outside \
                      the simulation"
                 }
                 _ => "it depends on a value from outside the simulation",
@@ -118,8 +118,8 @@ mod tests {
     fn culprit_depends_on_the_kind_of_difference() {
         for (one, other, word) in [
             (event(1, "send", "a"), Some(event(1, "spawn", "b")), "a branch depends"),
-            (event(1, "timer", "a"), Some(event(2, "timer", "b")), "at another time"),
-            (event(1, "draw", "a"), Some(event(1, "draw", "b")), "random values are drawn"),
+            (event(1, "timer", "a"), Some(event(2, "timer", "b")), "at a different time"),
+            (event(1, "draw", "a"), Some(event(1, "draw", "b")), "random values differs"),
             (event(1, "poll", "a"), Some(event(1, "poll", "b")), "another task runs first"),
             (event(1, "poll", "a"), None, "one run ends here"),
         ] {

@@ -315,7 +315,7 @@ impl Diagnosis<'_> {
             && runs.first().is_some_and(|(_, run)| passes_if_typical(self.determinism.runner, &case.config, run))
         {
             why.push(
-                "this run passes with the realism `typical`, so it may need what Linux practically never does".into(),
+                "this run passes with the realism `typical`, so the failure may depend on behaviour that is very rare on Linux".into(),
             );
         }
         let details = &Details { hints, start_up_hints, why, ..details.clone() };

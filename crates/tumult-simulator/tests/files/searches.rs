@@ -80,7 +80,7 @@ fn crash_points_of_the_first_start_are_searched_unless_the_file_excludes_them() 
     let (text, parts) = (web_store("format", &keys), ["store exited with 1 before it was ready", "unknown format"]);
     let found = run("first-start.toml", &text, &[]);
     found.assert_fails_with(&parts);
-    found.assert_fails_with(&["missing a sync of /format.new", "it lies in the start-up"]);
+    found.assert_fails_with(&["missing a sync of /format.new", "it occurs during startup"]);
     let token = found.line("REPLAY").split(' ').find(|word| word.starts_with("tm1:")).unwrap();
     run("first-start.toml", &text, &[("TUMULT_REPLAY", token)]).assert_fails_with(&parts);
 }
@@ -101,7 +101,7 @@ fn crash_points_of_a_file_with_phases_lie_in_the_start_up_and_in_during() {
     found.assert_fails_with(&["has succeeded, but `verify` fails", "missing a sync of the directory /items"]);
     let journal = found.journal(1);
     assert_eq!((journal.faults.len(), journal.post.unwrap().data_loss_detected), (1, Some(true)));
-    run("phases.toml", web_store("format", keys), &[]).assert_fails_with(&["unknown format", "lies in the start-up"]);
+    run("phases.toml", web_store("format", keys), &[]).assert_fails_with(&["unknown format", "occurs during startup"]);
 }
 
 #[test]

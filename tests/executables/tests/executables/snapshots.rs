@@ -170,7 +170,7 @@ fn start_up_is_shrunk_only_if_the_failure_needs_nothing_after_it() {
         found.report().unwrap().to_owned()
     };
     assert_contains(&report(1), &["no fault needed", "order of tasks random from 0.000s"]);
-    assert_contains(&report(2), &["1 fault of 1", "not shrunk: the start-up"]);
+    assert_contains(&report(2), &["1 fault of 1", "not shrunk: startup"]);
 }
 
 #[test]

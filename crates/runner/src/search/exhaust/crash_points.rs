@@ -202,7 +202,7 @@ impl CrashSearch<'_> {
         };
         let mut note = format!("crash state {state} fails: it loses {} of {all} unsynced parts{extent}", parts.len());
         if point.is_of_start_up {
-            note += "; it lies in the start-up, which `crash_first_start` can exclude, and no later point fails";
+            note += "; it occurs during startup, which `crash_first_start` can exclude, and no later point fails";
         }
         note
     }

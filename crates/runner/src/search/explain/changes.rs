@@ -87,15 +87,15 @@ impl Changes {
                 }
             }
             (None, None) => {}
-            _ => self.add(DRAWS, "with other hits of buggify! or spurious wake-ups".into()),
+            _ => self.add(DRAWS, "with different hits of buggify! or spurious wake-ups".into()),
         }
         self.drawn("latencies", this.latency, other.latency);
         self.drawn("order of tasks", this.schedule, other.schedule);
         if this.edges != other.edges {
-            self.add(DRAWS, "with another distribution of latencies".into());
+            self.add(DRAWS, "with a different latency distribution".into());
         }
         if this.workloads != other.workloads {
-            self.add(1, "with other workload operations".into());
+            self.add(1, "with different workload operations".into());
         }
         if let Some(branch) = other.branch.filter(|_| this.branch != other.branch) {
             let from = if branch.event == 0 { "the start".into() } else { format!("event {}", branch.event) };

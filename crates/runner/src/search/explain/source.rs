@@ -285,7 +285,10 @@ impl Trials<'_> {
         rows.extend(
             sleep.map(|step| (step, self.failing.cells(step, &format!("waits too briefly in {}", operation(step))))),
         );
-        self.state("a stall of a thread, as on a busy machine (slow-threads): it passes without".into(), rows);
+        self.state(
+            "a stall of a thread, as on a busy machine (slow-threads): it passes without the stall".into(),
+            rows,
+        );
     }
 
     fn suspensions(&self) {
@@ -323,7 +326,7 @@ impl Trials<'_> {
                 )
             }
             Variation::DirectoryOrder(_) => {
-                let order = if is_present { "sorted" } else { "in another order" };
+                let order = if is_present { "sorted" } else { "in a different order" };
                 let headline = format!(
                     "the order of a directory: it passes if the entries are {order}, which no file system promises"
                 );
@@ -377,7 +380,7 @@ impl Trials<'_> {
             self.state(format!("the order of two threads {share}"), rows.collect());
         } else if ends.contains(&End::Held) {
             self.state(
-                format!("the timing, or a drawn number such as a port; no order of two steps stands out {share}"),
+                format!("the timing, or a random number such as a port; no order of two steps stands out {share}"),
                 vec![],
             );
         }
@@ -398,9 +401,9 @@ impl Trials<'_> {
         let Some(salt) = (0..TRIES).find(|salt| passes(*salt, &all)) else { return };
         let needed: Vec<&Step> = ddmin(all, &mut |part| passes(salt, part)).into_iter().map(|n| steps[n]).collect();
         let headline = if needed.iter().all(|step| step.caller.seeds_map) {
-            "the order of a hash map: it passes with another seed, which a thread draws for its first map"
+            "the order of a hash map: it passes with a different hash seed, which a thread generates for its first map"
         } else {
-            "random bytes: it passes with others"
+            "random bytes: it passes with different ones"
         };
         self.state(headline.to_owned(), needed.into_iter().take(SHOWN).map(|step| self.row(step)).collect());
     }

@@ -94,10 +94,10 @@ pub(super) fn as_in_run(shrunk: &Shrunk, fault: &PlannedFault) -> PlannedFault {
 fn not_shrunk(shrunk: &Shrunk) -> Option<String> {
     let choices = &shrunk.config.choices;
     let all = [
-        (shrunk.has_random_start_up, "the start-up"),
+        (shrunk.has_random_start_up, "startup"),
         (choices.latency == Drawn::Always, "latencies"),
         (choices.schedule == Drawn::Always, "the order of tasks"),
-        (choices.messages.is_none(), "the fate of messages"),
+        (choices.messages.is_none(), "message delivery"),
         (choices.allowed_hits().is_none() && !shrunk.outcome.fired.is_empty(), "wake-ups, switches and buggify!"),
     ];
     let left: Vec<&str> = all.into_iter().filter_map(|(is_random, what)| is_random.then_some(what)).collect();

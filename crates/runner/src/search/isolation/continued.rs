@@ -77,7 +77,8 @@ impl Isolator {
             // The end of a run can change what no snapshot contains, such as a real file that the test has created.
             let again = self.ask(&mut worker, &request.with_snapshots(Slots { from: Some(into), into: None }, None))?;
             if (again.trace, &again.failure) != (outcome.trace, &outcome.failure) {
-                let how = again.failure.map_or_else(|| "another trace".to_owned(), |it| format!("this failure: {it}"));
+                let how =
+                    again.failure.map_or_else(|| "a different trace".to_owned(), |it| format!("this failure: {it}"));
                 self.give_up_snapshots(format!("a run that continued from its own snapshot had {how}"));
             }
         }

@@ -47,7 +47,7 @@ impl FileHashes {
             } else if is_known {
                 Some(format!("`{path}` has changed since the token was made"))
             } else {
-                (self.0.len() < FILES_MAX).then(|| format!("the run of the token did not load `{path}`"))
+                (self.0.len() < FILES_MAX).then(|| format!("the token's run did not load `{path}`"))
             }
         };
         if self.0.is_empty() { vec![] } else { paths.iter().filter_map(change).collect() }
@@ -118,10 +118,7 @@ mod tests {
 
         let now = [file("libz.so.1.3", "new"), file("moved/shop", "shop"), file("libm.so.6", "")];
         let changed = |path: &str| format!("`{path}` has changed since the token was made");
-        assert_eq!(
-            then.changes(&now, false),
-            [changed(&now[0]), format!("the run of the token did not load `{}`", now[2])]
-        );
+        assert_eq!(then.changes(&now, false), [changed(&now[0]), format!("the token's run did not load `{}`", now[2])]);
         assert_eq!(then.changes(&[file("shop", "rebuilt")], false), [changed(&paths[1])]);
         assert_eq!(FileHashes::default().changes(&now, true), [""; 0], "older tokens have no hashes");
 

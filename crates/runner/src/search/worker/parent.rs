@@ -48,7 +48,7 @@ impl Worker {
     /// Returns why the worker could not be started, as the end of a sentence.
     pub(in crate::search) fn start(position: &SearchPosition, forks: bool) -> Result<Self, String> {
         let arguments = position.arguments()?;
-        let assignment = position.assignment().ok_or("the place of the search in its program is unknown")?;
+        let assignment = position.assignment().ok_or("the search cannot be located in its program")?;
         let exe = std::env::current_exe().map_err(|e| format!("the path of the test binary is unknown: {e}"))?;
         let output = output().map_err(|e| format!("{}: {e}", std::env::temp_dir().display()))?;
         let (link, theirs) = UnixStream::pair().map_err(|e| e.to_string())?;
