@@ -15,7 +15,7 @@ use crate::models::{
 use crate::timeline::Timeline;
 use crate::{History, Outcome, printable};
 
-/// A ready model, by the name that users write.
+/// The name of a built-in model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ModelName {
     /// `register`: read and write.

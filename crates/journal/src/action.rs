@@ -18,7 +18,7 @@ pub struct ActionRecord {
     pub ended_at_ns: i64,
     /// The returned value as text.
     pub output: Option<String>,
-    /// The reason of a failure.
+    /// The reason for the failure.
     pub error: Option<String>,
     #[doc(hidden)]
     #[serde(skip)]

@@ -63,8 +63,8 @@ pub fn history(out: &Path) -> History {
     all
 }
 
-/// Adds a run to the history of its test, removes the oldest runs so that `keep` remain, and returns the run's folder.
-/// `record` creates the run record from the run number.
+/// Adds a run to the history of its test, removes the oldest runs so that `keep` remain, and returns the run's
+/// directory. `record` creates the run record from the run number.
 ///
 /// # Errors
 /// Returns an error with the path if the file system reports one, or if the journal cannot be serialized.

@@ -17,7 +17,7 @@ pub struct LifeRecord {
     pub started_at_ns: i64,
     /// End time; absent if the process was still running when the experiment ended.
     pub ended_at_ns: Option<i64>,
-    /// The way in which the incarnation ended.
+    /// Describes how the incarnation ended.
     pub exit: Option<ExitKind>,
     /// The exit status, if the process exited by itself.
     pub exit_status: Option<i32>,

@@ -55,7 +55,7 @@ impl Outcome {
 words! {
     /// The result of an experiment.
     Status {
-        /// The experiment ran to its end, and all hypotheses and invariants held.
+        /// The experiment ran to completion, and all hypotheses and invariants held.
         Completed = "completed",
         /// A hypothesis or an invariant was violated.
         Deviated = "deviated",
@@ -119,7 +119,7 @@ words! {
 }
 
 words! {
-    /// The way in which an incarnation of a process ended.
+    /// Describes how an incarnation of a process ended.
     ExitKind {
         /// The process function returned.
         Finished = "finished",

@@ -1,4 +1,4 @@
-//! Judges the text of a recorded history, as `cargo tumult check` does.
+//! Checks the text of a recorded history, as `cargo tumult check` does.
 //!
 //! Unlike the functions that take a [`History`](crate::History), a [`Checker`] never passes a file that it could not check:
 //! one without a successful operation, with a misspelt or missing field, or without the invocations that a claim about
@@ -59,7 +59,7 @@ pub struct Checker {
     pub limits: Limits,
 }
 
-/// The result of a check, with its text for people.
+/// The result of a check, with a human-readable description.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Judgement {
@@ -106,7 +106,7 @@ impl Checker {
     ///
     /// # Errors
     ///
-    /// The text names the first option that does not, and the models to which it applies.
+    /// The error names the first option that does not, and the models to which it applies.
     pub fn validate(&self) -> Result<(), String> {
         type Applies = fn(Kind) -> bool;
         let options: [(&str, bool, Applies); 7] = [
@@ -131,7 +131,8 @@ impl Checker {
     ///
     /// # Errors
     ///
-    /// The text is no history of the model, it allows no verdict, or an option does not apply.
+    /// Returns an error if the text is not a history of the model, if it allows no verdict, or if an option does not
+    /// apply.
     pub fn check(&self, text: &str, monitor: &dyn Monitor) -> Result<Judgement, ReadError> {
         self.validate().map_err(|reason| ReadError::new(0, reason))?;
         let recording = read_recording(text)?;

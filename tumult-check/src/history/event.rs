@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{ClientId, History, Operation, Outcome};
 use crate::printable;
 
-/// A history as it stands in a file: operations are names with JSON values.
+/// A history as stored in a file: operations are names with JSON values.
 pub type RecordedHistory = History<Call, Value>;
 
 /// A requested operation in a [`RecordedHistory`].
@@ -21,7 +21,7 @@ pub struct Call {
     pub key: Value,
     /// The arguments.
     pub value: Value,
-    /// The line of the invocation in the file, from 1; 0 if the history comes from no file.
+    /// The line of the invocation in the file, from 1; 0 if the history was not read from a file.
     pub line: usize,
 }
 
@@ -50,7 +50,7 @@ pub(super) struct Event {
     pub(super) line: usize,
 }
 
-/// A history that cannot be read or judged.
+/// A history that cannot be read or checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadError {
     line: usize,

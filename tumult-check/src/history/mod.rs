@@ -1,4 +1,4 @@
-//! Recorded operations of clients, and the files that contain them.
+//! Recorded client operations, and the files that contain them.
 //!
 //! A [`History`] is typed: a program that records operations fills it directly. [`read`] and [`write()`] convert between
 //! text and a [`RecordedHistory`], in which operations are names with JSON values. [`read`] accepts three formats and
@@ -80,11 +80,11 @@ impl<I, O> History<I, O> {
     }
 }
 
-/// One call of a client.
+/// A single call by a client.
 ///
-/// Operations of different clients count as concurrent if one completes at the very time at which the other is invoked.
-/// A recorder that knows the order of all events should therefore give each event a time of its own. Operations
-/// of one client that have the same times took effect in the order of the history.
+/// Operations of different clients count as concurrent if one completes exactly when the other is invoked. A recorder
+/// that knows the order of all events should therefore give each event a distinct time. Operations of one client that
+/// have the same times took effect in the order of the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
     /// The client that called.

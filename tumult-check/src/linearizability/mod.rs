@@ -48,7 +48,7 @@ pub enum Decision {
     Linearizable,
     /// No order explains all replies.
     Violation(Box<Violation>),
-    /// The check was given up at a limit. This is not a pass.
+    /// The check gave up at a limit. This is not a pass.
     Unknown(Limit),
 }
 
@@ -113,7 +113,7 @@ impl Default for Limits {
     }
 }
 
-/// The limit at which a check was given up.
+/// The limit at which a check gave up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// [`Limits::steps`], or the [`Monitor`] ended the check.

@@ -81,7 +81,7 @@ pub struct WeakerModels {
     pub holds: Vec<Guarantee>,
     /// Guarantees that do not hold together with those in [`WeakerModels::holds`].
     pub violated: Vec<Guarantee>,
-    /// Guarantees for which the search was given up.
+    /// Guarantees for which the search gave up.
     pub undecided: Vec<Guarantee>,
 }
 
@@ -137,7 +137,7 @@ pub(super) fn weaker_models<M: Model>(
     weaker
 }
 
-/// Whether one order explains `history` and respects `guarantees`; `None` if the search was given up.
+/// Whether one order explains `history` and respects `guarantees`; `None` if the search gave up.
 fn satisfies<M: Model>(
     model: &M,
     history: &History<M::Input, M::Output>,

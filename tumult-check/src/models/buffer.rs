@@ -15,7 +15,7 @@ use super::{Access, Invocations, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
-/// A queue: first in, first out. It is empty at first.
+/// A first-in, first-out queue, initially empty.
 ///
 /// | recorded operation | arguments | reply |
 /// |---|---|---|
@@ -26,7 +26,7 @@ use crate::history::Call;
 /// each element, and for one that finds the queue empty.
 pub type Queue<T> = Buffer<T, false>;
 
-/// A stack: last in, first out. It is empty at first.
+/// A last-in, first-out stack, initially empty.
 ///
 /// | recorded operation | arguments | reply |
 /// |---|---|---|

@@ -62,7 +62,7 @@ pub enum KeyValueOperation {
     Put(String),
     /// Adds a string at the end of the value.
     Append(String),
-    /// Replaces the value by `new` if it equals `expected`.
+    /// Replaces the value with `new` if it equals `expected`.
     CompareAndSet {
         /// The value that the key must have.
         expected: String,

@@ -7,7 +7,7 @@ use super::{Access, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
-/// Exclusive ownership that expires. It is free at first.
+/// Exclusive ownership that expires. The lease is initially free.
 ///
 /// The service decides on its own clock when a lease begins and ends, and tells the client. The model verifies that no
 /// two clients hold the lease at the same time of that clock. It cannot verify that a refusal was necessary if the

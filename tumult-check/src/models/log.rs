@@ -13,7 +13,7 @@ use super::{Access, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
-/// A list that grows at its end and is read from any offset. It is empty at first.
+/// An append-only list that can be read from any offset. It is initially empty.
 ///
 /// | recorded operation | arguments | reply |
 /// |---|---|---|

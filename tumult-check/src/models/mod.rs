@@ -133,7 +133,7 @@ pub trait Model {
     }
 
     /// Returns a rank for each of the operations of one key, or none at all. Of concurrent operations, the search tries
-    /// those with the lowest rank first. Ranks change the time of a check, and never its verdict.
+    /// those with the lowest rank first. Ranks affect how long a check takes, but never its verdict.
     fn ranks(&self, _operations: &mut Invocations<'_, '_, Self::Input, Self::Output>) -> Vec<u64> {
         vec![]
     }
@@ -156,7 +156,7 @@ pub trait Model {
 /// invocation.
 pub type Invocations<'i, 'a, I, O> = dyn Iterator<Item = (&'a I, Option<&'a O>, u64)> + 'i;
 
-/// The kind of access of an operation to the state of an object.
+/// Describes how an operation accesses an object's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// The operation never changes the state.

@@ -7,7 +7,7 @@ use super::{Access, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
-/// Exclusive ownership by one client, without an expiry time. It is free at first.
+/// Exclusive ownership by one client, without an expiry time. The mutex is initially unlocked.
 ///
 /// | recorded operation | arguments | reply |
 /// |---|---|---|
@@ -21,7 +21,7 @@ pub struct Mutex;
 pub enum MutexInput {
     /// Makes the client the owner. An owner cannot acquire the mutex again.
     Acquire(ClientId),
-    /// Ends the ownership of the client.
+    /// Releases the mutex.
     Release(ClientId),
 }
 

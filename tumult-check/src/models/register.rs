@@ -51,7 +51,7 @@ pub enum RegisterInput<T> {
     Read,
     /// Replaces the value.
     Write(T),
-    /// Replaces the value by `new` if it equals `expected`.
+    /// Replaces the value with `new` if it equals `expected`.
     CompareAndSet {
         /// The value that the register must have.
         expected: T,

@@ -14,7 +14,7 @@ use super::{Access, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
-/// A set, which is empty at first.
+/// A set, initially empty.
 ///
 /// | recorded operation | arguments | reply |
 /// |---|---|---|

@@ -14,7 +14,7 @@ const LINE: usize = 18;
 const LEFT: usize = 8;
 
 impl Timeline {
-    /// Returns the timeline as an SVG element that can stand within an HTML page.
+    /// Returns the timeline as an SVG element that can be embedded in an HTML page.
     ///
     /// Its text inherits the colour of the surrounding page. The classes `operation`, `contradiction` and `source` can
     /// be styled.

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::{ListOp, RegisterOp};
 
-/// Settings of random transactions on lists or registers.
+/// Settings for generating random transactions on lists or registers.
 ///
 /// Each value is written once, and a key is replaced by a new one after [`writes_per_key`](Self::writes_per_key) writes,
 /// so that lists stay short. The same seed gives the same transactions on every machine.
@@ -38,7 +38,7 @@ impl Default for Workload {
 }
 
 impl Workload {
-    /// Returns endless transactions that append to lists and read them.
+    /// Returns an infinite sequence of transactions that append to lists and read them.
     ///
     /// # Panics
     ///
@@ -47,7 +47,7 @@ impl Workload {
         ListTransactions(Draw::new(self, seed))
     }
 
-    /// Returns endless transactions that write registers and read them.
+    /// Returns an infinite sequence of transactions that write registers and read them.
     ///
     /// # Panics
     ///

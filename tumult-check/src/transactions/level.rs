@@ -18,7 +18,7 @@ pub enum Level {
     RepeatableRead,
     /// PL-3: the transactions have one order that explains all reads.
     Serializable,
-    /// Serializable, and the order keeps that of the transactions of each client.
+    /// Serializable, and each client's transactions keep their order.
     StrongSessionSerializable,
     /// Serializable, and a transaction that completed before another one was invoked precedes it.
     StrictSerializable,
@@ -36,7 +36,7 @@ impl Level {
         Self::StrictSerializable,
     ];
 
-    /// Returns whether each history that satisfies this level satisfies `weaker` too.
+    /// Returns whether every history that satisfies this level satisfies `weaker` too.
     pub fn implies(self, weaker: Self) -> bool {
         self == weaker || (self > weaker && (weaker, self) != (Self::SnapshotIsolation, Self::RepeatableRead))
     }

@@ -103,8 +103,8 @@ where
 
 /// Checks a history of transactions that write registers and read them.
 ///
-/// Each level is judged with the order of versions that it implies: a session's level with that of each client, and a
-/// level that keeps real time with that of time. `options` are guarantees to assume at all levels.
+/// Each level is checked against the version order that it implies: each client's order for a session level, and
+/// real-time order for a level that respects real time. `options` are guarantees to assume at all levels.
 ///
 /// # Errors
 ///

@@ -33,7 +33,7 @@ impl Report {
         Self { committed, findings }
     }
 
-    /// The number of transactions that committed. A report on none proves nothing.
+    /// The number of transactions that committed. If it is 0, the report proves nothing.
     pub fn committed(&self) -> usize {
         self.committed
     }

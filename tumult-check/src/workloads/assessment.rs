@@ -11,7 +11,7 @@ pub enum Assessment {
     Holds(String),
     /// The property is violated: one finding for each kind of violation.
     Violated(Vec<Finding>),
-    /// The history neither shows nor refutes the property. This is not a pass. The text has the reason and the fix.
+    /// The history neither confirms nor refutes the property. This is not a pass. The text has the reason and the fix.
     Undecided(String),
 }
 

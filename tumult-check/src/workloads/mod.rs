@@ -43,7 +43,7 @@ pub use unique_ids::UniqueIds;
 use crate::History;
 use crate::history::Call;
 
-/// A kind of operations, with a property that their history must have.
+/// A set of operations, with a property that their history must have.
 pub trait Workload {
     /// A requested operation with its arguments.
     type Input;
@@ -53,7 +53,7 @@ pub trait Workload {
     /// The property, as the end of a sentence about a history: `must keep its total`.
     const REQUIREMENT: &str;
 
-    /// Judges a history.
+    /// Checks a history.
     fn check(&self, history: &History<Self::Input, Self::Output>) -> Assessment;
 
     /// Returns the event that records the invocation of `input`.

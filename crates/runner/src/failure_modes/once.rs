@@ -5,7 +5,7 @@ use tumult_journal::Journal;
 use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::sim::{Sim, SimInternals as _};
 
-/// The test of a failure mode that a run corresponds to.
+/// Selects which of a failure mode's tests a run corresponds to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
     /// The repro test, without the guard.
@@ -22,7 +22,7 @@ pub enum Part {
 /// The result of a single run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Once {
-    /// Whether each trigger took effect.
+    /// Whether every trigger took effect.
     pub met: bool,
     /// The IDs of the violated invariants, sorted. For a recover run, only the new violations since the recovery.
     pub violated: Vec<&'static str>,

@@ -243,7 +243,8 @@ impl Search {
         self
     }
 
-    /// Sets how many runs are repeated to check determinism. Only tests of the harness are repeated in a new process.
+    /// Sets how many runs are repeated to check determinism. Only tests declared with tumult's attributes are repeated
+    /// in a new process.
     pub fn check(mut self, check: Check) -> Self {
         self.check = check;
         self
@@ -251,8 +252,8 @@ impl Search {
 
     /// Sets whether each run has its own process. By default, only runs with unmodified programs do.
     ///
-    /// Each of these processes starts the program again and executes it up to this search. So call `run` in the function
-    /// of a test or in `main`, on its thread, and make sure that the code before it does the same each time.
+    /// Each of these processes starts the program again and executes it up to this search. So call `run` in the test
+    /// function or in `main`, on its thread, and make sure that the code before it does the same each time.
     pub fn isolation(mut self, isolation: Isolation) -> Self {
         self.isolation = isolation;
         self
@@ -269,7 +270,7 @@ impl Search {
         self
     }
 
-    /// Sets the memory for the snapshots from which runs with executables continue. Default: 4 GiB. With 0, each run
+    /// Sets the memory for the snapshots from which runs with executables resume. Default: 4 GiB. With 0, each run
     /// starts from scratch. The runs are the same either way.
     pub fn snapshots(mut self, budget: Bytes) -> Self {
         self.snapshots = budget;
@@ -280,8 +281,8 @@ impl Search {
     ///
     /// In a portfolio, most cases inject faults more often than their profile says, some choose latencies from the ends
     /// of their range, some schedule tasks by PCT, and some [continue](Self::guided) an earlier case. All random values
-    /// stay within the profiles. A failing case of a portfolio replays by its token; its seed alone makes a different
-    /// run.
+    /// stay within the profiles. A failing case of a portfolio needs its token to replay; its seed alone produces a
+    /// different run.
     pub fn portfolio(mut self, on: bool) -> Self {
         self.strategy = if on { Strategy::Portfolio } else { Strategy::Seeds };
         self
@@ -301,8 +302,8 @@ impl Search {
     ///
     /// A continuation replays a run up to a feature that few runs have reached: a mark such as `sometimes!`, a value of
     /// a state that [`Sim::show`] can print, a sequence of events, or an edge of instrumented code. From there it
-    /// chooses new faults and makes new random decisions. It replays by its token; its seed alone makes a different
-    /// run.
+    /// chooses new faults and makes new random decisions. It needs its token to replay; its seed alone produces a
+    /// different run.
     pub fn guided(mut self) -> Self {
         self.strategy = Strategy::Guided;
         self
@@ -311,8 +312,8 @@ impl Search {
     /// Shrinks and explains the first failing case, for at most `budget` of real time.
     ///
     /// The report then states which faults, processes and operations the failure needs, at which event it became
-    /// inevitable, and what else fails. Tests of the harness do this for 20 s unless `TUMULT_EXPLAIN` says otherwise; a
-    /// search in code does it only if this method is called.
+    /// inevitable, and what else fails. Tests declared with tumult's attributes do this for 20 s unless
+    /// `TUMULT_EXPLAIN` says otherwise; a search in code does it only if this method is called.
     ///
     /// A run starts only if it can be expected to end in time. Up to seven additional runs record and confirm the
     /// failure.
@@ -321,8 +322,8 @@ impl Search {
         self
     }
 
-    /// Writes the HTML report of a failing case below `folder`; see [`Found::page`]. Tests of the harness always write
-    /// it.
+    /// Writes the HTML report of a failing case below `folder`; see [`Found::page`]. Tests declared with tumult's
+    /// attributes always write it.
     pub fn out(mut self, folder: impl AsRef<Path>) -> Self {
         self.folder = Some(artifacts::folder(&self.subject, Some(folder.as_ref())));
         self
@@ -351,7 +352,7 @@ impl Search {
         Self { pinned: vec![], ..silent }.seed(seed).check(Check::Off).explain(Duration::ZERO)
     }
 
-    /// Stops starting new seeds after this real `time`.
+    /// Stops starting new seeds once `time` has elapsed in real time.
     pub fn time(mut self, time: Duration) -> Self {
         self.time_budget = Some(time.min(LONGEST));
         self

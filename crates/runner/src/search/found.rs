@@ -136,18 +136,18 @@ impl Found {
         &self.coverage
     }
 
-    /// Returns the number of seeds that ran to their end.
+    /// Returns the number of seeds that ran to completion.
     pub fn runs(&self) -> u64 {
         self.runs
     }
 
-    /// Returns the number of runs that continued from a [snapshot](super::Search::snapshots), including those made to
+    /// Returns the number of runs that resumed from a [snapshot](super::Search::snapshots), including those made to
     /// explain a failure. It depends on the timing of the jobs.
     pub fn continued_runs(&self) -> u64 {
         self.continued_runs
     }
 
-    /// Returns remarks on the search: unexplained crashes, skipped faults, or the reason for which it had no snapshots.
+    /// Returns notes on the search: unexplained crashes, skipped faults, or why it used no snapshots.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
@@ -163,7 +163,7 @@ impl Found {
         judge(&self.ledger, if self.runs > 1 { Extent::Sample } else { Extent::Part }, false)
     }
 
-    /// Returns the sum of the virtual time of all runs.
+    /// Returns the total virtual time of all runs.
     pub fn virtual_time(&self) -> Duration {
         self.virtual_time
     }
@@ -208,7 +208,7 @@ impl Found {
     }
 
     /// Returns the extent of a crash-point search ([`Search::crash_states`](super::Search::crash_states)) that passed
-    /// at every point. `None` after a failure, after the end of the time budget, and for other searches.
+    /// at every point. `None` after a failure, if the time budget ran out, and for other searches.
     pub fn crash_states(&self) -> Option<CrashStates> {
         self.crash_states
     }

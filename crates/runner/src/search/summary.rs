@@ -72,7 +72,7 @@ pub struct Summary {
     pub violated: BTreeMap<String, u64>,
     /// The number of seeds in which the trigger took effect; `None` without a trigger.
     pub met: Option<u64>,
-    /// The sum of the virtual time of all runs, in nanoseconds.
+    /// The total virtual time of all runs, in nanoseconds.
     pub virtual_ns: u64,
     /// The real time that the test took, in milliseconds.
     pub wall_ms: u64,
@@ -86,7 +86,7 @@ pub struct Summary {
     /// Path of the HTML report, relative to the directory of the summary.
     #[serde(default)]
     pub page: Option<String>,
-    /// The sites of the package that no seed reached, one a line.
+    /// The sites of the package that no seed reached, one per line.
     #[serde(default)]
     pub gaps: Vec<String>,
     /// The report of the first failing seed.

@@ -112,10 +112,10 @@ impl Bounds {
 impl Search {
     /// Runs every plan with at most `faults` faults instead of many seeds.
     ///
-    /// A fault is a lost message or the crash of a server that does not start again. The test fails with a minimal
-    /// counterexample, that is with a plan with the fewest faults, or no plan with at most `faults` faults makes it
-    /// fail. All runs have one seed, and neither random latencies nor a random order of tasks, so use a scenario with
-    /// few messages: each additional fault multiplies the number of runs by the number of messages and steps.
+    /// A fault is a lost message or a permanent server crash. If any such plan fails, the search reports a minimal
+    /// counterexample: a failing plan with the fewest faults. All runs use the same seed, with fixed latencies and a
+    /// fixed task order, so use a scenario with few messages: each additional fault multiplies the number of runs by
+    /// the number of messages and steps.
     ///
     /// ```
     /// use std::time::Duration;
@@ -144,12 +144,12 @@ impl Search {
         self
     }
 
-    /// Disturbs each distinct request of one run, instead of running many seeds.
+    /// Injects faults at each distinct request of one run, instead of running many seeds.
     ///
     /// A request is data that a process sends over a TCP connection that it has opened. At each one, the search breaks
     /// the connection before and after its effect, delays the reply, replies with a retryable error, and kills or
-    /// pauses the servers among the two processes. It also drops each `cancellable` future at each of its suspension
-    /// points. It continues after a failure, and its report lists the distinct causes.
+    /// pauses each of the two processes that is a server. It also drops each `cancellable` future at each of its
+    /// suspension points. It continues after a failure, and its report lists the distinct causes.
     ///
     /// With [`max_faults(2)`](Self::max_faults), a search that has passed adds a second fault during each recovery.
     pub fn requests(mut self) -> Self {
@@ -169,8 +169,8 @@ impl Search {
         self
     }
 
-    /// Loses only messages that are sent before this virtual time, in an exhaustive search. By default, any message can
-    /// be lost. With [`Duration::ZERO`], processes crash, but no message is lost.
+    /// Restricts an exhaustive search to losing messages sent before this virtual time. By default, any message can be
+    /// lost. With [`Duration::ZERO`], processes crash, but no message is lost.
     ///
     /// Protocols that retry need this limit: given enough time after the last loss, they must succeed.
     pub fn losses_until(mut self, until: Duration) -> Self {
@@ -178,13 +178,13 @@ impl Search {
         self
     }
 
-    /// Cuts the power at every crash point of one run instead of running many seeds, and tries up to `states` states of
-    /// the disk at each.
+    /// Cuts the power at every crash point of one run instead of running many seeds, and tries up to `states` disk
+    /// states at each.
     ///
     /// There is a crash point before each write, sync, rename and other change of a disk, and one after its last
-    /// change. The process starts again at once, and the run continues with its own checks. If a point allows more than
+    /// change. The process restarts immediately, and the run continues with its own checks. If a point allows more than
     /// `states` states, the search tries a sample. It fails with the smallest loss, or returns [`Found::crash_states`].
-    /// A startup has points only with [`Sim::crash_first_start`](tumult_scenario::sim::Sim::crash_first_start).
+    /// Startup has crash points only with [`Sim::crash_first_start`](tumult_scenario::sim::Sim::crash_first_start).
     ///
     /// ```
     /// use tumult_sim::{Sim, disk, search::Search};

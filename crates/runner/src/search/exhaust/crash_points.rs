@@ -34,9 +34,9 @@ const SINGLE_PARTS_MAX: usize = 1_024;
 pub struct CrashStates {
     /// Number of crash points.
     pub points: u64,
-    /// Number of those that allow more states than the search has tried.
+    /// Number of crash points at which the search tried only a sample of the states.
     pub sampled_points: u64,
-    /// Number of states at all points.
+    /// Total number of states across all crash points.
     pub states: u64,
 }
 

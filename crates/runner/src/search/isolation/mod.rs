@@ -16,13 +16,13 @@ use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX};
 use tumult_runtime::runtime::Cause;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
-/// Whether the runs of a search are made outside the process of the test.
+/// Whether a search executes its runs outside the test's process.
 ///
-/// Such a run sees no effects of other runs. If it aborts, crashes, exits or runs out of memory, the run
-/// fails and the test continues. The cost is at most a fork: a process that can undo its run makes the next one too.
+/// Such a run sees no effects of other runs. If it aborts, crashes, exits or runs out of memory, the run fails and the
+/// test continues. The cost is at most a fork: a process that can undo its run is reused for the next one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
-    /// Only runs with unmodified programs are isolated; the others share the process of the test.
+    /// Only runs with unmodified programs are isolated; the others share the test's process.
     #[default]
     Auto,
     /// Every run is isolated. Use this for model processes that keep state in statics or may exit the operating system

@@ -51,7 +51,7 @@ struct Pinned {
 }
 
 impl Regressions {
-    /// Returns the directory of a package's files: `tumult-regressions` in `package_root`, or the directory `package`
+    /// Returns the directory of a package's pins: `tumult-regressions` in `package_root`, or the directory `package`
     /// below `set`, the value of `TUMULT_REGRESSIONS`.
     pub fn folder(package_root: &Path, package: &str, set: Option<&OsStr>) -> PathBuf {
         match set.filter(|set| !set.is_empty()) {
@@ -63,8 +63,8 @@ impl Regressions {
     /// Reads the pinned runs of the test `package::crate::module::test`; there are none if the file does not exist.
     ///
     /// # Errors
-    /// Returns an error with path and line if the file cannot be read, or if a line is neither a comment nor a token. The
-    /// name of the file decides to which test its tokens apply, so the file can be renamed with the test.
+    /// Returns an error with path and line if the file cannot be read, or if a line is neither a comment nor a token.
+    /// The file name determines which test its tokens apply to, so the file can be renamed with the test.
     pub fn read(folder: &Path, test: &str) -> Result<Self, Error> {
         let path = folder.join(file_name(test));
         let text = match fs::read(&path).and_then(|bytes| decoded(&bytes)) {
@@ -107,14 +107,14 @@ impl Regressions {
         &self.path
     }
 
-    /// Returns the line in which the run of this token is pinned.
+    /// Returns the line on which this token's run is pinned.
     pub fn line_of(&self, token: &str) -> Option<usize> {
         let token = Token { test: self.test.clone(), ..token.parse().ok()? };
         self.pinned.iter().find(|p| p.token.is_same_run(&token)).map(|p| p.line)
     }
 
     /// Appends a run to the file, below the comment lines `about`, and returns its line. A run that is already pinned
-    /// stays unchanged. The token of another test becomes one of this test.
+    /// stays unchanged. A token from a different test is reassigned to this test.
     ///
     /// # Errors
     /// Returns an error if `token` is not a token, or if the file cannot be written.
