@@ -67,7 +67,7 @@ pub(super) fn record_trigger(ledger: &mut Ledger, runs: &[PassedRun], pinned: &[
     }
     let why = || {
         format!(
-            "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
+            "unproven: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
             triggered(runs),
             runs.len(),
             advice(runs, "make the trigger wait for the state that it should hit"),
@@ -81,7 +81,7 @@ pub(super) fn record_trigger(ledger: &mut Ledger, runs: &[PassedRun], pinned: &[
 /// Records whether some of the same `seeds` fail without `what`, the guard or the action.
 pub(super) fn record_effect(ledger: &mut Ledger, fails: bool, seeds: u64, what: &str) {
     ledger.record(Obligation::Guard, "", fails, &|| {
-        format!("not shown: without {what} none of the same {seeds} seeds violates an invariant either, so {what} has no effect")
+        format!("unproven: without {what} none of the same {seeds} seeds violates an invariant either, so {what} has no effect")
     });
 }
 
