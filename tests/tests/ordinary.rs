@@ -366,7 +366,7 @@ fn real_files_survive_a_power_loss() {
 }
 
 #[test]
-#[should_panic(expected = "failed to show `/no/such/folder` on an ordinary machine")]
+#[should_panic(expected = "failed to mount `/no/such/folder` on the default machine")]
 fn missing_folder_is_refused() {
     run_in(Path::new("/no/such/folder"), || Ok(()));
 }

@@ -264,7 +264,7 @@ fn invalid_input_is_refused_with_a_fix() {
         ("TUMULT_SEARCH=guided cargo tumult test --lib sleeps", 1, "TUMULT_SEARCH asks for a search"),
         (r#"cd "$OWN"; printf '#!/bin/sh\r\n' >dos; chmod +x dos; cargo tumult exec ./dos"#, 1, "carriage return"),
         ("cargo tumult exec", 2, "<PROGRAM>"),
-        ("cargo tumult exec -- no-such-program", 1, "no folder of PATH has this executable"),
+        ("cargo tumult exec -- no-such-program", 1, "executable not found in PATH"),
     ] {
         user.run(line).has(code, &[fix]);
     }

@@ -136,7 +136,7 @@ pub fn take_panic() -> Option<Payload> {
 /// Always panics; the panic is kept, see [`take_panic`].
 pub fn refuse_sleep(ns: u64, call: &'static str) {
     panic!(
-        "failed to sleep for {:?} in `{call}`: native processes share one thread, so a call that blocks it stops all of \
+        "failed to sleep for {:?} in `{call}`: model processes share one thread, so a call that blocks it stops all of \
          them; await `tumult_sim::time::sleep` (or `timeout`) instead",
         Duration::from_nanos(ns)
     );

@@ -110,7 +110,7 @@ fn spellings(folder: &Path) -> Result<[String; 2], Error> {
         Ok([canonical(if written.contains("..") { resolved } else { written }), resolved.to_owned()])
     });
     texts.map_err(|why| {
-        let message = format!("show `{}` on an ordinary machine: {why}; name an existing folder", folder.display());
+        let message = format!("mount `{}` on the default machine: {why}; check that it exists", folder.display());
         Error::new(Kind::Config, message)
     })
 }

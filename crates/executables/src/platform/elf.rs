@@ -38,7 +38,7 @@ impl Elf {
     pub(crate) fn read(file: File) -> io::Result<Self> {
         ElfFile::new(file).and_then(Self::of).map_err(|error| match error.kind() {
             ErrorKind::InvalidData | ErrorKind::UnexpectedEof => {
-                io::Error::other("it is no complete ELF executable for x86-64; build it for that processor")
+                io::Error::other("it is not a complete ELF executable for x86-64; build it for that processor")
             }
             _ => error,
         })

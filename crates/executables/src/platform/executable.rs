@@ -167,7 +167,7 @@ fn check_file(path: &Path) -> io::Result<Option<PathBuf>> {
     let file = File::open(path)?;
     if let Some(words) = program::interpreter_of(&file)? {
         if words.last().is_some_and(|word| word.ends_with(b"\r")) && (words.len() == 1 || words[0].ends_with(b"/env")) {
-            let fix = "save the script with the line ends of Unix";
+            let fix = "save the script with Unix line endings";
             return Err(io::Error::other(format!("its `#!` line ends with a carriage return (CR); {fix}")));
         }
         let interpreter = Path::new(std::ffi::OsStr::from_bytes(&words[0]));
@@ -184,7 +184,7 @@ fn check_file(path: &Path) -> io::Result<Option<PathBuf>> {
 fn check_inputs(invocation: &Invocation) -> Result<(), String> {
     let names = invocation.environment.iter().map(|(name, _)| name);
     if let Some(name) = names.clone().find(|name| name.is_empty() || name.contains('=')) {
-        return Err(format!("invalid name `{name}` of an environment variable: expected a word without `=`"));
+        return Err(format!("invalid environment variable name `{name}`: expected a word without `=`"));
     }
     let texts = names.chain(invocation.environment.iter().map(|(_, value)| value)).chain(&invocation.directory);
     let mut len = 0;
@@ -209,12 +209,12 @@ fn search(program: &Path) -> Result<PathBuf, String> {
         let path = program.metadata().and_then(|_| without_linked_folders(program)).map_err(unreadable)?;
         return Some(path)
             .filter(is_executable)
-            .ok_or_else(|| "it is no executable file; check its permissions".into());
+            .ok_or_else(|| "it is not an executable file; check its permissions".into());
     }
     #[expect(clippy::disallowed_methods, reason = "it only decides where the executable is installed")]
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&folders).map(|folder| folder.join(program)).find(is_executable);
-    without_linked_folders(&found.ok_or("no folder of PATH has this executable; install it, or pass its path")?)
+    without_linked_folders(&found.ok_or("executable not found in PATH; install it, or pass its path")?)
         .map_err(unreadable)
 }
 

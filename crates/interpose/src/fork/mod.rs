@@ -128,6 +128,7 @@ impl OutputTail {
     }
 
     /// Appends up to [`KEPT`](Self::KEPT) bytes.
+    #[cfg(any(test, all(target_os = "linux", target_env = "gnu", not(miri))))]
     fn push(&mut self, new: &[u8]) {
         debug_assert!(new.len() <= Self::KEPT, "the buffer would have to grow");
         if self.bytes.len() + new.len() > self.bytes.capacity() {

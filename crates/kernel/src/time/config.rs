@@ -39,7 +39,7 @@ impl ClockConfig {
     pub fn drift_ppm(self, ppm: i64) -> Self {
         assert!(
             ppm.unsigned_abs() < 1_000_000,
-            "invalid clock drift of {ppm} ppm: it must be between -999,999 and 999,999 parts in a million"
+            "invalid clock drift of {ppm} ppm: it must be between -999,999 and 999,999 parts per million"
         );
         Self { drift_ppm: ppm, ..self }
     }

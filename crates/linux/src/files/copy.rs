@@ -38,7 +38,7 @@ pub fn copy_to_disk(world: &mut World, process: ProcessId, simulated: &str, real
 /// Copies recursively. The kernel's limit of links in a path ends a cycle.
 fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
     let unreadable = |reason: &dyn std::fmt::Display| {
-        let fix = "name a file or a folder, by an absolute path or relative to the package";
+        let fix = "pass a file or directory path that is absolute or relative to the package";
         io::Error::other(format!("cannot read `{}`: {reason}; {fix}", real.display()))
     };
     let metadata = real.metadata().map_err(|error| unreadable(&error))?;

@@ -18,7 +18,7 @@ fn rejection(process: Command) -> String {
 fn missing_executable_is_rejected() {
     assert_contains(&rejection(command("tumult-no-such-program")), &["`tumult-no-such-program`", "PATH", "install it"]);
     assert_contains(&rejection(command("./missing")), &["`./missing`", "No such file", "build or install it"]);
-    assert_contains(&rejection(command(folder("no-file"))), &["no executable file"]);
+    assert_contains(&rejection(command(folder("no-file"))), &["not an executable file"]);
 }
 
 #[test]
@@ -29,9 +29,9 @@ fn file_that_is_no_complete_executable_is_rejected() {
     other_linker[linker + 1] = b'X';
     let cases: [(&[u8], _); 5] = [
         (b"#!/missing/sh\n", "cannot read its interpreter `/missing/sh`"),
-        (b"", "no complete ELF executable"),
-        (&whole[..100], "no complete ELF executable"),
-        (&whole[..5000], "no complete ELF executable"),
+        (b"", "not a complete ELF executable"),
+        (&whole[..100], "not a complete ELF executable"),
+        (&whole[..5000], "not a complete ELF executable"),
         (&other_linker, "cannot read its dynamic linker"),
     ];
     for (content, reason) in cases {
@@ -44,7 +44,7 @@ fn file_that_is_no_complete_executable_is_rejected() {
 #[test]
 fn invalid_inputs_are_rejected() {
     assert_contains(&rejection(probe("a\0b")), &["`a\\x00b` contains a zero byte"]);
-    assert_contains(&rejection(probe("inputs").env("A=B", "")), &["invalid name `A=B`"]);
+    assert_contains(&rejection(probe("inputs").env("A=B", "")), &["variable name `A=B`"]);
     assert_contains(&rejection(probe(&"x".repeat(3 << 20))), &["exceed", "pass the data in a file"]);
     assert_contains(&rejection(probe("inputs").current_dir("data")), &["`data`", "begin it with `/`"]);
     assert_contains(&rejection(probe("inputs").file("/a", "missing.toml")), &["`/a`", "cannot read `missing.toml`"]);

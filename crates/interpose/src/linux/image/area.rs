@@ -258,7 +258,7 @@ fn check_allocator() -> Result<(), String> {
     if is_in_library() {
         return Ok(());
     }
-    Err("the test program has another global allocator than the system's; move `#[global_allocator]` from the library to \
+    Err("the test program has a custom global allocator; move `#[global_allocator]` from the library to \
          main.rs, and there write `#[cfg(not(test))]` above it"
         .into())
 }

@@ -19,6 +19,7 @@ use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{SearchOptions, SimConfig};
 
 pub(in crate::search) use found::FoundWire;
+#[cfg(unix)]
 pub(super) use outcome::{read, write};
 
 /// A request for one run.
