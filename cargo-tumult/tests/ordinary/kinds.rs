@@ -88,7 +88,7 @@ fn repaired_twins_pass_and_repeat_their_traces() {
 fn computing_tests_get_an_instrumented_build() {
     let line = format!("export TUMULT_CHECK=all; {TEST} computing --seeds 3 --no-vary slow-threads");
     let user = User::new("computing");
-    user.run(&line).has(0, &["building with `--instrument`", "computations of 4 tests", ": 4 passed"]);
+    user.run(&line).has(0, &["building with `--instrument`", "CPU-bound code in 4 tests", ": 4 passed"]);
     let endless = user.run(&format!("export TUMULT_WATCHDOG=1h,200ms; {TEST} endless --no-native --no-vary all"));
     explains(endless.has(1, &["SOUND replayed"]), "a loop", "endless");
 }

@@ -68,7 +68,7 @@ fn mistakes_in_toon_are_reported() {
 fn contradictions_between_keys_are_reported() {
     let tcp = "request.tcp = \"db1:6379\"";
     let cases = [
-        ("the café stays open", "?", 1, "no words"),
+        ("the café stays open", "?", 1, "at least one letter or digit"),
         ("kill db1", "explode db1", 3, "at `explode`: unknown fault: expected one of"),
         ("kill db1", "name-failure db1 timeout", 3, "cannot use `name-failure`: only a Rust test can declare a name"),
         ("kill db1", "upgrade db1", 3, "`db1` has no new release"),
