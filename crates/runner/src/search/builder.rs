@@ -265,7 +265,7 @@ impl Search {
     /// Panics if `patience` is 0.
     #[track_caller]
     pub fn patience(mut self, patience: Duration) -> Self {
-        assert!(!patience.is_zero(), "the patience of a search must not be 0");
+        assert!(!patience.is_zero(), "`patience`, the real-time limit of a run, must not be 0");
         self.patience = patience.clamp(Duration::from_millis(1), LONGEST);
         self
     }

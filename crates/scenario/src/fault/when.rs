@@ -163,7 +163,7 @@ impl<P> When<P> {
     /// Returns why the condition is invalid and how to correct it.
     pub(crate) fn flaw(&self) -> Option<&'static str> {
         match self {
-            Self::On(c) if c.nth == 0 => Some("a point is never reached for time #0; the first time is #1"),
+            Self::On(c) if c.nth == 0 => Some("invalid occurrence #0 of a point; the first time is #1"),
             Self::On(c) if c.point.is_empty() => Some("the point has no name; write the name passed to `fault::point`"),
             _ => None,
         }

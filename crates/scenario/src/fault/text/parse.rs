@@ -148,7 +148,7 @@ impl Tokens {
 
     /// Parses a request or a reply. Its clauses can have any order, also that of the sender.
     fn pattern(&mut self, by: &mut Option<String>) -> Result<Pattern, ParseError> {
-        const EXPECTED: &str = "`point` and the name of a point, or `request` or `reply` and its words";
+        const EXPECTED: &str = "`point` and the name of a point, or `request` or `reply` and the text to match";
         const WORDS: &str = "words in double quotes, such as \"COMMIT\"";
         let reply = self.accept_word("reply").then(String::new);
         if reply.is_none() && !self.accept_word("request") {
