@@ -64,7 +64,7 @@ pub struct Postgres {
     login: Login,
 }
 
-/// How a [`Postgres`] standby receives commits.
+/// The replication mode of a [`Postgres`] standby.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replication {
     /// A commit returns when the standby has it on its disk. Without the standby, commits wait.
