@@ -247,6 +247,7 @@ impl Record {
     }
 
     /// Returns the noun for the number in `seeds`. A search of plans, crash points or requests counts its runs there.
+    /// It does not apply to the results of `test` and `exec`.
     pub(crate) fn unit(&self) -> &'static str {
         // Only a search of several seeds has a progress. Earlier libraries wrote neither that nor the invocation.
         if self.progress.is_none() && self.invocation.is_some() && self.seeds > 1 { "run" } else { "seed" }

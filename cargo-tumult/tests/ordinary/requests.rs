@@ -76,5 +76,8 @@ fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
     let on_error = |script: &str| search(&user, "--server redis", &format!("timeout 1 $CLI incr n || {script}"));
     on_error(r#"perl -e "syscall(39)""#).has(0, &["1 passed"]);
     on_error(r#"perl -e "syscall(216)""#).has(1, &["inconclusive", "could not be checked", "`remap_file_pages`"]);
+    // The test itself has not failed after this retry.
+    on_error(r#"[ $($CLI incr n) = 1 ] || perl -e "syscall(216)"; $CLI incr n; $CLI incr n"#)
+        .has(1, &["1 inconclusive"]);
     on_error("while :; do :; done").has(1, &["inconclusive", "could not be checked", "TUMULT_WATCHDOG"]);
 }

@@ -18,9 +18,10 @@ impl Census<'_> {
         let found = self.search.run_all(&self.runner, self.begun);
         let is_disturbed = found.plan().is_some_and(|plan| plan.iter().any(PlannedFault::is_searched));
         let finding = match Ending::of(found.failure(), None) {
+            _ if !is_disturbed => Finding::Flaky,
+            // The comparison has made the runs that reached a limit inconclusive.
             Ending::Broken => Finding::Broken,
-            _ if is_disturbed => Finding::Fragile,
-            _ => Finding::Flaky,
+            _ => Finding::Fragile,
         };
         (self.repeated, self.digests) = (Some(found), vec![]);
         Some(finding)

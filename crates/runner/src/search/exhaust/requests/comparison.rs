@@ -65,8 +65,9 @@ impl Comparison {
         if let Some(disturbed) = run.listing.disturbed {
             let usual = self.undisturbed(runner, config);
             let healed_at = run.listing.fault.as_ref().and_then(|it| it.healed_at).unwrap_or(Time::MAX);
+            let has_failed = matches!(ending, Ending::Failed { .. });
             let violation = (usual.repeated_effect(&run.listing.exchanges, disturbed, healed_at))
-                .or_else(|| own.as_ref().and_then(|_| harmful_retry(runner, config, run, disturbed)))
+                .or_else(|| has_failed.then(|| harmful_retry(runner, config, run, disturbed))?)
                 .or_else(|| usual.open_transaction(&run.listing.exchanges, disturbed));
             if let Some(finding) = violation.map(|it| it.into_failure(run)) {
                 run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
