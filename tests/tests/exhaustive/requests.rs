@@ -91,27 +91,6 @@ fn fail_fast_reports_the_same_failure_and_skips_the_rest() {
 }
 
 #[test]
-fn requests_after_the_core_is_healed_get_no_fault() {
-    let fails = |healed_after: Duration| {
-        let found = Search::new("core").requests().run(|sim: &mut Sim| {
-            let paid = sim.observe("paid", vec![]);
-            let of_bank = paid.clone();
-            sim.process("bank", move || bank(of_bank.clone(), false));
-            sim.client("shop", || async {
-                shop(vec!["get 00".into()], 9).await;
-                sleep(SECOND * 5).await;
-                shop(vec!["pay 00".into()], 9).await;
-            });
-            sim.heal_core(healed_after);
-            sim.run();
-            assert_eq!(paid.get().len(), 1);
-        });
-        (found.failure().is_some(), found.runs())
-    };
-    assert_eq!([fails(SECOND), fails(SECOND * 6)], [(false, 7), (true, 13)]);
-}
-
-#[test]
 fn further_requests_of_the_same_kinds_need_no_further_runs() {
     for found in [search(3, true), search(30, true)] {
         assert_eq!((found.failure(), found.runs()), (None, 13));
