@@ -81,3 +81,24 @@ fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
         .has(1, &["1 inconclusive"]);
     on_error("while :; do :; done").has(1, &["inconclusive", "could not be checked", "TUMULT_WATCHDOG"]);
 }
+
+#[test]
+fn retried_update_of_any_form_is_a_finding_if_the_test_notices_it() {
+    let user = User::new("requests update");
+    let setting = |value: &str| {
+        let update = format!(r#"$CLI -c "update t set n = {value}""#);
+        let script = format!(
+            r#"$CLI -c "create table t as select 0 as n"; {update} || {update}; [ $($CLI -Atc "table t") = 1 ]"#
+        );
+        search(&user, "--server postgres", &script)
+    };
+    setting("greatest(n, 1)").has(0, &["1 passed"]);
+    setting("coalesce(n, 0) + 1").has(1, &["coalesce(n, 0) + 1` ran twice"]);
+}
+
+#[test]
+fn each_repeated_write_is_a_cause_of_its_own() {
+    let script = "for key in sent paid; do $CLI incr $key || $CLI incr $key; done";
+    search(&User::new("requests causes"), "--server redis", script)
+        .has(1, &["cause 2 of 2", "`incr sent` took effect", "`incr paid` took effect"]);
+}

@@ -71,8 +71,8 @@ pub struct Search {
     pub(super) patience: Duration,
     /// The memory for snapshots.
     pub(super) snapshots: Bytes,
-    /// The time for which a search of requests continues after a failure, unless it has a time budget. Zero always ends it.
-    pub(super) after_failure: Duration,
+    /// The time for which a search of requests continues after a failure, unless it has a time budget. `None` ends it at once.
+    pub(super) after_failure: Option<Duration>,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
@@ -124,7 +124,7 @@ impl Search {
             isolation: Isolation::Auto,
             patience: PATIENCE,
             snapshots: snapshots::BUDGET,
-            after_failure: Duration::from_secs(60),
+            after_failure: Some(Duration::from_secs(60)),
             explains: None,
             confirms: Replays::Three,
             strategy: Strategy::Seeds,

@@ -159,7 +159,7 @@ impl Search {
 
     /// Stops a [request search](Self::requests) at its first failure, instead of looking for additional causes.
     pub fn fail_fast(mut self) -> Self {
-        self.after_failure = Duration::ZERO;
+        self.after_failure = None;
         self
     }
 

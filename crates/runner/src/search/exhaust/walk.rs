@@ -117,8 +117,9 @@ impl<'a> Walk<'a> {
             if complete < end || has_failed && self.runner.stops_at_failure {
                 break;
             }
-            limited.deadline =
-                limited.deadline.or_else(|| has_failed.then(|| Instant::now() + self.search.after_failure));
+            if has_failed {
+                limited.deadline.get_or_insert(Instant::now() + self.search.after_failure.unwrap_or_default());
+            }
         }
         if !has_failed && self.done < self.total {
             return (End::Interrupted, followed);

@@ -1,10 +1,11 @@
 //! Groups the failing runs of the search by their causes, and describes these.
 
+use super::comparison::is_duplicate;
 use super::disturbances::{Disturbance, Place};
 use crate::search::main_loop::RunDigest;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
-use tumult_runtime::runtime::Failure;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::What;
 
 /// Number of places that are listed for each fault of a cause.
@@ -29,8 +30,11 @@ impl Finding<'_> {
     /// Returns whether both have the same failure, by the same fault of the same machines or at the same place.
     fn is_like(&self, other: &Self) -> bool {
         let ((place, fault), (other_place, other_fault)) = (self.last(), other.last());
-        (fault == other_fault || std::ptr::eq(place, other_place))
-            && self.failure().signature() == other.failure().signature()
+        let (failure, other_failure) = (self.failure(), other.failure());
+        // All repeated writes have one signature, but each needs its own fix.
+        let is_other_write = is_duplicate(failure) && failure.wording() != other_failure.wording();
+        (fault == other_fault && !is_other_write || std::ptr::eq(place, other_place))
+            && failure.signature() == other_failure.signature()
     }
 
     fn conditions(&self) -> impl Iterator<Item = String> {

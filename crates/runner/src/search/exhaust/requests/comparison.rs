@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
-use super::effects::{applied, changes_no_row, takes_id};
+use super::effects::{applied, retried, takes_id};
 use super::record_omission;
-use super::shape::{WORDS_OF_STATEMENT, is_error, main_message, main_reply, outline, statement};
+use super::shape::{WORDS_OF_STATEMENT, main_message, outline, statement};
 use crate::search::census::Ending;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
@@ -67,7 +67,7 @@ impl Comparison {
             let healed_at = run.listing.fault.as_ref().and_then(|it| it.healed_at).unwrap_or(Time::MAX);
             let has_failed = matches!(ending, Ending::Failed { .. });
             let violation = (usual.repeated_effect(&run.listing.exchanges, disturbed, healed_at))
-                .or_else(|| has_failed.then(|| harmful_retry(runner, config, run, disturbed))?)
+                .or_else(|| if has_failed { harmful_retry(runner, config, run, disturbed) } else { None })
                 .or_else(|| usual.open_transaction(&run.listing.exchanges, disturbed));
             if let Some(finding) = violation.map(|it| it.into_failure(run)) {
                 run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
@@ -118,14 +118,7 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
 /// ended before its usual writes. That is so if it passes when the write itself is lost, which gives it the same error.
 fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, disturbed: usize) -> Option<Violation> {
     let fault = config.plan.iter().flatten().find(|it| is_disturbance(it) && matches!(it.what, What::Disconnect(_)))?;
-    let all = &run.listing.exchanges;
-    let (_, write) = applied(all).into_iter().find(|(index, _)| *index == disturbed)?;
-    let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it) && !changes_no_row(it));
-    let again =
-        (disturbed + 1..all.len()).find(|n| all[*n].request.iter().any(|it| it == write) && has_succeeded(&all[*n]))?;
-    if takes_id(all, again) {
-        return None;
-    }
+    let (again, write) = retried(&run.listing.exchanges, disturbed)?;
     let requests = Requests::of(run);
     let when = When::On(
         requests.condition(requests.all.iter().find(|it| it.index == disturbed && it.is_sent)?, Moment::Request),
@@ -138,6 +131,10 @@ fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, dist
         );
         Violation { index: again, check: DUPLICATE, what }
     })
+}
+
+pub(super) fn is_duplicate(failure: &Failure) -> bool {
+    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == DUPLICATE)
 }
 
 fn is_disturbance(fault: &PlannedFault) -> bool {
@@ -220,32 +217,13 @@ impl Violation {
 
 #[cfg(test)]
 mod tests {
-    use tumult_scenario::requests::Reply;
-
+    use super::super::effects::tests::{connection, second};
     use super::*;
-
-    /// Returns requests with their replies on one connection, one in each second.
-    fn connection(pairs: &[(&str, &[&str])]) -> Vec<Exchange> {
-        let exchange = |(n, (request, reply)): (usize, &(&str, &[&str]))| Exchange {
-            previous: n.checked_sub(1),
-            position: n as u64,
-            sent: second(n as u64),
-            request: request.split("; ").map(String::from).collect(),
-            reply: Some(Reply { parts: reply.iter().map(ToString::to_string).collect(), ..Reply::default() }),
-            is_decoded: true,
-            ..Exchange::default()
-        };
-        pairs.iter().enumerate().map(exchange).collect()
-    }
-
-    fn second(n: u64) -> Time {
-        Time::ZERO + std::time::Duration::from_secs(n)
-    }
 
     #[test]
     fn write_is_repeated_only_if_its_first_reply_has_not_arrived() {
-        let usual = Undisturbed { exchanges: connection(&[("INCR beats", &["1"])]), ended_at: second(1) };
-        let all = connection(&[("INCR beats", &["1"]), ("INCR beats", &["2"])]);
+        let usual = Undisturbed { exchanges: connection(&["INCR beats => 1"]), ended_at: second(1) };
+        let all = connection(&["INCR beats => 1", "INCR beats => 2"]);
         assert!(usual.repeated_effect(&all, 0, second(1)).is_none());
         assert_eq!(usual.repeated_effect(&all, 0, second(2)).map(|it| it.index), Some(1));
     }
@@ -253,15 +231,14 @@ mod tests {
     #[test]
     fn rollback_in_the_same_burst_ends_the_transaction() {
         const OPEN: &str = "ReadyForQuery, in a transaction";
-        let usual = Undisturbed {
-            exchanges: connection(&[("Query SELECT a FROM t", &["ReadyForQuery"])]),
-            ended_at: second(1),
-        };
-        let finding = |request: &str, reply: &[&str]| {
-            let all = connection(&[("Query BEGIN", &[OPEN]), (request, reply), ("Query SELECT a FROM t", &[OPEN])]);
+        let usual =
+            Undisturbed { exchanges: connection(&["Query SELECT a FROM t => ReadyForQuery"]), ended_at: second(1) };
+        let finding = |line: &str| {
+            let all =
+                connection(&[&format!("Query BEGIN => {OPEN}"), line, &format!("Query SELECT a FROM t => {OPEN}")]);
             usual.open_transaction(&all, 0).map(|it| it.index)
         };
-        assert_eq!(finding("Query ROLLBACK; Query BEGIN", &["ReadyForQuery", OPEN]), None);
-        assert_eq!(finding("Query SELECT 1", &[OPEN]), Some(2));
+        assert_eq!(finding(&format!("Query ROLLBACK; Query BEGIN => ReadyForQuery; {OPEN}")), None);
+        assert_eq!(finding(&format!("Query SELECT 1 => {OPEN}")), Some(2));
     }
 }

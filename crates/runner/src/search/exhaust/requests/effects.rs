@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::shape::{is_error, statement};
+use super::shape::{is_error, main_message, main_reply, statement};
 use tumult_scenario::requests::Exchange;
 
 /// The commands of Redis that add to a key, that take from it, and the commands and statements that undo an addition.
@@ -23,12 +23,10 @@ const ADDITIONS: [&str; 12] = [
 const POPS: [&str; 9] = ["BLMOVE", "BLPOP", "BRPOP", "LMOVE", "LPOP", "RPOP", "RPOPLPUSH", "SPOP", "ZPOPMIN"];
 const RESETS: [&str; 6] = ["DEL", "UNLINK", "LREM", "SET", "DELETE", "TRUNCATE"];
 
-/// Returns each such message that has certainly taken effect, with the index of the request that has committed it.
-pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
+/// Returns the successful messages of each transaction or lone request, with the index of the request that has committed them.
+fn committed(all: &[Exchange]) -> Vec<(usize, Vec<&str>)> {
     // The successful messages of the open transactions, by the latest request of each.
-    let (mut open, mut applied) = (BTreeMap::<usize, Vec<&str>>::new(), vec![]);
-    let temporary: Vec<Vec<String>> =
-        all.iter().flat_map(|it| &it.request).map(|it| tokens(it)).filter(|it| creates_temporary(it)).collect();
+    let (mut open, mut committed) = (BTreeMap::<usize, Vec<&str>>::new(), vec![]);
     for (index, exchange) in all.iter().enumerate() {
         let earlier = exchange.previous.and_then(|previous| open.remove(&previous));
         let has = |command: &str| exchange.request.iter().any(|it| it.eq_ignore_ascii_case(command));
@@ -47,8 +45,20 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
         }
         if is_queued || exchange.leaves_transaction_open() {
             open.insert(index, messages);
-            continue;
+        } else {
+            committed.push((index, messages));
         }
+    }
+    committed
+}
+
+/// Returns each committed write whose text shows that it is not idempotent, with the index of its commit.
+pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
+    let temporary: Vec<Vec<String>> =
+        all.iter().flat_map(|it| &it.request).map(|it| tokens(it)).filter(|it| creates_temporary(it)).collect();
+    let mut applied = vec![];
+    for (index, messages) in committed(all) {
+        let replies = all[index].reply_parts();
         let may_be_empty = replies.iter().any(|it| ["nil", "[]", "size 0"].iter().any(|empty| it.contains(empty)));
         let mut resets = temporary.clone();
         for message in messages {
@@ -64,6 +74,33 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
     applied
 }
 
+/// Returns a write that the request `first` has committed, and the index of a request that repeats it. It may be idempotent.
+pub(super) fn retried(all: &[Exchange], first: usize) -> Option<(usize, &str)> {
+    let Some((_, write)) = applied(all).into_iter().find(|(index, _)| *index == first) else {
+        return committed_twice(all, first);
+    };
+    let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it) && !changes_no_row(it));
+    let again =
+        (first + 1..all.len()).find(|n| all[*n].request.iter().any(|it| it == write) && has_succeeded(&all[*n]))?;
+    (!takes_id(all, again)).then_some((again, write))
+}
+
+/// Like [`retried`], for any statement that has changed rows according to the server.
+fn committed_twice(all: &[Exchange], first: usize) -> Option<(usize, &str)> {
+    let mut commits = committed(all).into_iter();
+    let (_, original) = commits.find(|(index, _)| *index == first)?;
+    commits.find_map(|(again, repeated)| {
+        let changing = all[first + 1..=again].iter().filter(|it| it.reply_parts().iter().any(|it| changes_rows(it)));
+        let write = changing.filter_map(main_message).find(|it| original.contains(it) && repeated.contains(it))?;
+        Some((again, write))
+    })
+}
+
+fn changes_rows(reply: &str) -> bool {
+    let words: Vec<&str> = reply.split(' ').collect();
+    matches!(words[..], ["CommandComplete", "INSERT" | "UPDATE" | "DELETE" | "MERGE", .., rows] if rows != "0")
+}
+
 /// Returns whether a request increments a counter whose value then names a key. A repetition only skips an ID.
 pub(super) fn takes_id(all: &[Exchange], index: usize) -> bool {
     let ([request], [id]) = (&all[index].request[..], all[index].reply_parts()) else { return false };
@@ -74,7 +111,7 @@ pub(super) fn takes_id(all: &[Exchange], index: usize) -> bool {
         && next.is_some_and(|it| it.request.iter().any(|it| has_id(key(it))))
 }
 
-pub(super) fn changes_no_row(reply: &str) -> bool {
+fn changes_no_row(reply: &str) -> bool {
     ["CommandComplete INSERT 0 0", "CommandComplete UPDATE 0"].contains(&reply)
 }
 
@@ -110,24 +147,50 @@ fn target(tokens: &[String], may_be_empty: bool) -> Option<&String> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use tumult_base::Time;
     use tumult_scenario::requests::Reply;
 
     use super::*;
 
-    /// Returns one connection, whose lines have the form `REQUEST => REPLY; REPLY`.
-    fn connection(lines: &[&str]) -> Vec<Exchange> {
+    /// Returns one connection, whose lines have the form `REQUEST => REPLY; REPLY` and are one second apart.
+    pub(in crate::search) fn connection(lines: &[&str]) -> Vec<Exchange> {
         let parts = |text: &str| text.split("; ").map(str::to_owned).collect();
         let exchange = |(index, line): (usize, &&str)| {
             let (request, reply) = line.split_once(" => ").unwrap();
             let reply = Some(Reply { parts: parts(reply), ..Reply::default() });
-            Exchange { previous: index.checked_sub(1), request: parts(request), reply, ..Exchange::default() }
+            Exchange {
+                previous: index.checked_sub(1),
+                position: index as u64,
+                sent: second(index as u64),
+                request: parts(request),
+                reply,
+                is_decoded: true,
+                ..Exchange::default()
+            }
         };
         lines.iter().enumerate().map(exchange).collect()
     }
 
+    pub(in crate::search) fn second(n: u64) -> Time {
+        Time::ZERO + std::time::Duration::from_secs(n)
+    }
+
     fn of(lines: &[&str]) -> Vec<usize> {
         applied(&connection(lines)).into_iter().map(|(index, _)| index).collect()
+    }
+
+    #[test]
+    fn any_statement_is_retried_if_it_commits_changed_rows_again() {
+        let again = |first: &str, second: &str| {
+            let lines = [first, second].map(|reply| format!("Query WITH a AS (b) c => CommandComplete {reply}"));
+            retried(&connection(&[&lines[0], &lines[1]]), 0).map(|(index, _)| index)
+        };
+        let (done, open) = ("DELETE 1; ReadyForQuery", "DELETE 1; ReadyForQuery, in a transaction");
+        assert_eq!(again(done, done), Some(1));
+        assert_eq!(again(done, "DELETE 0; ReadyForQuery"), None);
+        assert_eq!((again(done, open), again(open, done)), (None, None));
+        assert_eq!(again("SELECT 1; ReadyForQuery", "SELECT 1; ReadyForQuery"), None);
     }
 
     #[test]

@@ -78,8 +78,11 @@ impl Search {
         let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
         self.record_first_run(&first, places.0.is_empty() && oracle != Oracle::Comparison);
 
-        let runner =
-            Runner { stops_at_failure: self.after_failure.is_zero(), ..runner.without_stopping(runner.deadline) };
+        let runner = Runner {
+            stops_at_failure: self.after_failure.is_none(),
+            deadline: runner.deadline,
+            ..runner.without_deadline()
+        };
         let max_faults = self.bounds.faults.unwrap_or(1);
         let mut walk = Walk::new((self, &runner), (&config, first), "requests and suspension points", begun);
         let mut end = End::Passed;
@@ -132,7 +135,7 @@ impl Search {
         };
         let pairs =
             if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
-        let reason = if self.after_failure.is_zero() && end == End::Failed {
+        let reason = if self.after_failure.is_none() && end == End::Failed {
             "was skipped after the first failure"
         } else {
             "needs more `--time`"
