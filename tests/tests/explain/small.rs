@@ -1,5 +1,6 @@
 //! Failures with a small cause: no fault, one message or one operation.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tumult_sim::net::UdpSocket;
@@ -264,6 +265,33 @@ fn contacted_process_stays_in_a_failure_without_a_fault() {
     });
     let report = found.report().unwrap();
     assert!(part(report, "WHY")[0].starts_with("no fault needed, 2 processes of 3"), "{report}");
+}
+
+#[test]
+fn run_without_the_server_is_stopped_if_its_client_retries_forever() {
+    static MOST_ATTEMPTS: AtomicU64 = AtomicU64::new(0);
+    let found = explained("endless retries", |sim| {
+        sim.process("idle", || sleep(Duration::from_secs(1)));
+        let server = sim.process("server", || async {
+            let server = Server::<(), ()>::bind(80).await.unwrap();
+            while let Ok(((), reply)) = server.next().await {
+                reply.send(&()).unwrap();
+            }
+        });
+        let client = sim.client("client", || async {
+            let (server, mut attempts) = (Client::<(), ()>::connect("server:80").await.unwrap(), 1);
+            while server.call(&(), Duration::from_secs(1)).await.is_err() {
+                attempts += 1;
+                MOST_ATTEMPTS.fetch_max(attempts, Ordering::Relaxed);
+            }
+            assert!(attempts == 1, "retried");
+        });
+        sim.link(client, server).loss(0.3);
+        sim.run();
+    });
+    let report = found.report().unwrap();
+    assert!(part(report, "WHY")[0].contains("2 processes of 3"), "{report}");
+    assert!(MOST_ATTEMPTS.load(Ordering::Relaxed) < 100, "{MOST_ATTEMPTS:?}");
 }
 
 #[test]

@@ -191,7 +191,8 @@ impl Shrinker<'_> {
         self.replays += 1;
         let outcome = self.limit.run(&|| self.progress(), || self.runner.run_one(config, false, Padding::NONE));
         if outcome.failure.is_none() {
-            self.held.push(config.clone());
+            // A token cannot carry a shortened time limit.
+            self.held.push(SimConfig { time_limit: self.best.time_limit, ..config.clone() });
         }
         outcome
     }

@@ -31,6 +31,7 @@ pub(in crate::search) struct RunRequest {
     schedule: String,
     plan: Option<Plan>,
     choices: Choices,
+    time_limit: Duration,
     search: SearchOptions,
     /// Filter for the `tracing` events that the recording keeps.
     log: Option<String>,
@@ -53,11 +54,23 @@ impl RunRequest {
         isolated: Option<Duration>,
     ) -> Self {
         let schedule = config.schedule.to_string();
-        let seed = config.seed;
+        let (seed, time_limit) = (config.seed, config.time_limit);
         let (plan, choices) = (config.plan.clone(), config.choices.clone());
         let search = SearchOptions { snapshot: None, ..config.search.clone() };
         let log = config.log.as_ref().map(ToString::to_string);
-        Self { seed, record, padding, schedule, plan, choices, search, log, isolated, slots: Slots::default() }
+        Self {
+            seed,
+            record,
+            padding,
+            schedule,
+            plan,
+            choices,
+            time_limit,
+            search,
+            log,
+            isolated,
+            slots: Slots::default(),
+        }
     }
 
     /// Lets the run use these snapshots. `wanted` has the place of a new one, and the bytes that it may keep.
@@ -90,6 +103,7 @@ impl RunRequest {
             schedule,
             plan: self.plan.clone(),
             choices: self.choices.clone(),
+            time_limit: self.time_limit,
             search: self.search.clone(),
             ..config.clone()
         })
