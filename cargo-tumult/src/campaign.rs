@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::process::{Command, ExitCode};
 
 use crate::args::Run;
-use crate::cargo;
 use crate::error::Error;
 use crate::workspace::{Campaign, Workspace};
+use crate::{cargo, messages, output};
 
 /// Builds the campaign that `name` stands for in release mode, and runs it with these arguments.
 pub(crate) fn run(workspace: &Workspace, campaign: Campaign<'_>, args: &Run, name: &str) -> Result<ExitCode, Error> {
@@ -15,6 +15,9 @@ pub(crate) fn run(workspace: &Workspace, campaign: Campaign<'_>, args: &Run, nam
             "use `{option}` with `{name}`: it applies to tests; for the campaign's options, run `cargo tumult run \
              {name} -- --help`"
         )));
+    }
+    for option in ignored_options(args) {
+        output::say(format_args!("warning: `{name}` ignores `{option}`, which applies to tests"));
     }
     let word = campaign.takes_word.then(|| OsString::from(name));
     let arguments: Vec<OsString> = word.into_iter().chain(args.arguments.iter().cloned()).collect();
@@ -46,6 +49,17 @@ fn test_option(args: &Run) -> Option<&'static str> {
     set.into_iter().find_map(|(is_set, option)| is_set.then_some(option))
 }
 
+/// Returns the other options of tests that are set. They are not refused, so that existing scripts keep working.
+fn ignored_options(args: &Run) -> impl Iterator<Item = &'static str> {
+    let set = [
+        (args.search.is_some(), "--search"),
+        (args.strict.variable().is_some(), "--strict"),
+        (args.realism.variable().is_some(), "--realism"),
+        (args.message_format != messages::Format::Human, "--message-format"),
+    ];
+    set.into_iter().filter_map(|(is_set, option)| is_set.then_some(option))
+}
+
 /// Refuses arguments that no test uses.
 pub(crate) fn refuse(args: &Run) -> Result<(), Error> {
     let (Some(argument), Some(filter)) = (args.arguments.first(), &args.filter) else { return Ok(()) };
@@ -60,6 +74,12 @@ pub(crate) fn refuse(args: &Run) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_given_options_are_reported_as_ignored() {
+        assert!(ignored_options(&Run { search: Some("guided".into()), ..Run::default() }).eq(["--search"]));
+        assert_eq!(ignored_options(&Run::default()).next(), None);
+    }
 
     #[test]
     fn campaign_gets_its_arguments_in_release_mode() {
