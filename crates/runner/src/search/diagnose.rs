@@ -172,7 +172,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
-            suspects_advice: suspects::advice(self.determinism.subject, self.cases)
+            suspects_advice: suspects::advice(self.determinism.subject, self.cases, case.config.search.lists_requests)
                 .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,

@@ -101,11 +101,15 @@ pub(in crate::search) fn suspects(
 }
 
 /// Returns the line of SUSPECT for a build without instrumentation: the command that searches with it.
-pub(in crate::search) fn advice(subject: &Subject, cases: &Cases) -> Option<String> {
+pub(in crate::search) fn advice(subject: &Subject, cases: &Cases, is_of_requests: bool) -> Option<String> {
     let is_possible = cfg!(all(target_os = "linux", target_arch = "x86_64")) && !subject.is_instrumented();
     let search = subject.search_command().filter(|_| is_possible)?;
-    let seeds = if let Cases::Numbered { total, .. } = cases { format!(" --seeds {total}") } else { String::new() };
-    Some(format!("for suspect lines, run `{search}{seeds} {INSTRUMENT}`"))
+    let extent = match cases {
+        _ if is_of_requests => " --search requests".to_owned(),
+        Cases::Numbered { total, .. } => format!(" --seeds {total}"),
+        Cases::Given(_) => String::new(),
+    };
+    Some(format!("for suspect lines, run `{search}{extent} {INSTRUMENT}`"))
 }
 
 /// Returns the number of the event at which an executable has printed its last panic. Its later edges only unwind.
