@@ -64,14 +64,14 @@ pub(crate) enum Command {
     ///
     /// If FILTER is the name of a campaign, this runs the campaign with the arguments that follow. A campaign is an
     /// example program whose name begins with `campaign_` or `soak_`. `[package.metadata.tumult.campaigns]` in
-    /// Cargo.toml assigns names to individual parts of a campaign.
+    /// Cargo.toml assigns names to a campaign's subcommands.
     ///
     /// If FILTER is an experiment file (`.toml` or `.toon`), this runs it and any files that follow. Experiment files
     /// do not need a package. See docs/experiment-files.md.
     Run(Run),
     /// Create a failure mode, from a failing run or from a template.
     ///
-    /// With `--from`, the test that produced the token becomes an open failure mode: the run is pinned, and a
+    /// With `--from`, the test that produced the token becomes an unfixed failure mode: the run is pinned, and a
     /// description is drafted from its report. If the test uses only random faults, the faults left after shrinking
     /// become the trigger. The test is copied within its file, or converted in place if NAME is the test's name.
     ///
@@ -175,7 +175,7 @@ pub(crate) struct Run {
     pub(crate) time: Option<String>,
     /// Time to spend on additional seeds after the normal run, shared by all tests, for example 10m.
     ///
-    /// A test gets more time if its coverage is still growing, it failed in the last week, or its outcome differed from
+    /// A test gets more time if it still finds new behaviour, it failed in the last week, or its outcome differed from
     /// its estimate.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     #[arg(alias = "budget", conflicts_with_all = ["seeds", "time"])]

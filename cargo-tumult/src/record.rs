@@ -114,7 +114,7 @@ impl Record {
         if layout.version != Summary::VERSION {
             let by = layout.tumult.map_or_else(String::new, |version| format!(", written by tumult {version}"));
             return Err(format!(
-                "it has layout version {}{by}, but this command reads version {}: use the same version of cargo-tumult \
+                "it has format version {}{by}, but this command reads version {}: use the same version of cargo-tumult \
                  and tumult-sim",
                 layout.version,
                 Summary::VERSION

@@ -205,7 +205,7 @@ mod tests {
         named(0, "kv/a/summary.json: it is not a summary: EOF", "column");
         named(
             1,
-            "kv/b/summary.json: it has layout version 9, written by tumult 0.1.0, but this command reads",
+            "kv/b/summary.json: it has format version 9, written by tumult 0.1.0, but this command reads",
             "the same version",
         );
         named(2, "kv/c/summary.json: it is damaged: invalid type", "\"many\"");

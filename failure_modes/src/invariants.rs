@@ -19,7 +19,7 @@ fn table(system: &System) -> String {
          These conditions of the {} must hold despite all faults. A recovery must restore those with the tag \
          `recovery`. Those with the tag `liveness` require that something happens in time.\n\n\
          | ID | invariant | tags | violated by, without their guards |\n|---|---|---|---|\n",
-        system.name
+        system.link
     );
     for invariant in invariants.into_iter().filter(|invariant| system.has(invariant.id)) {
         let violates = modes.iter().filter(|mode| mode.violates.iter().any(|i| i.id == invariant.id));

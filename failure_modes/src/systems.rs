@@ -6,7 +6,8 @@ use std::ops::RangeInclusive;
 pub(crate) struct System {
     /// The numbers of its IDs.
     ids: RangeInclusive<u32>,
-    pub(crate) name: &'static str,
+    /// Its name, as a link from the generated pages to its description.
+    pub(crate) link: &'static str,
     pub(crate) failure_modes: &'static str,
     pub(crate) invariants: &'static str,
 }
@@ -14,7 +15,7 @@ pub(crate) struct System {
 /// The job queue.
 pub(crate) const JOB_QUEUE: System = System {
     ids: 1..=100,
-    name: "job queue",
+    link: "[job queue](job-queue.md)",
     failure_modes: "../docs/systems/job-queue-failure-modes.md",
     invariants: "../docs/systems/job-queue-invariants.md",
 };
@@ -22,7 +23,7 @@ pub(crate) const JOB_QUEUE: System = System {
 /// The quorum writer.
 pub(crate) const QUORUM: System = System {
     ids: 101..=200,
-    name: "quorum writer",
+    link: "[quorum writer](quorum-writer.md)",
     failure_modes: "../docs/systems/quorum-failure-modes.md",
     invariants: "../docs/systems/quorum-invariants.md",
 };
@@ -30,7 +31,7 @@ pub(crate) const QUORUM: System = System {
 /// The control plane.
 pub(crate) const CONTROL_PLANE: System = System {
     ids: 201..=210,
-    name: "control plane",
+    link: "[control plane](control-plane.md)",
     failure_modes: "../docs/systems/control-plane-failure-modes.md",
     invariants: "../docs/systems/control-plane-invariants.md",
 };
@@ -38,7 +39,7 @@ pub(crate) const CONTROL_PLANE: System = System {
 /// The kernel supervisor.
 pub(crate) const SUPERVISOR: System = System {
     ids: 211..=300,
-    name: "kernel supervisor",
+    link: "[kernel supervisor](supervisor.md)",
     failure_modes: "../docs/systems/supervisor-failure-modes.md",
     invariants: "../docs/systems/supervisor-invariants.md",
 };

@@ -29,7 +29,7 @@ pub(crate) struct Check {
     /// Whether each value is a key-value pair, as with Jepsen's independent keys [default: detected from the values].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     independent: Option<bool>,
-    /// Follow Knossos: a read of `nil` matches any value of a register, and any process may release a mutex.
+    /// As in Jepsen's Knossos: a read of `nil` matches any value of a register, and any process may release a mutex.
     #[arg(long)]
     knossos: bool,
     /// Sum of all balances of a `bank` [default: the sum in the first read].

@@ -190,7 +190,7 @@ mod tests {
 
     /// A decoder that rescans the reply for each piece needs billions of steps for this test.
     #[test]
-    fn long_reply_in_many_pieces_is_decoded_in_linear_time() {
+    fn long_reply_in_many_pieces_is_decoded() {
         let head = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
         for [request, start, piece, end] in [
             ["GET / HTTP/1.1\r\n\r\n", head, "1\r\na\r\n", "0\r\n\r\n"],

@@ -36,7 +36,7 @@ pub enum RunsOnce {}
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a process function",
     label = "expected a closure that can be called at each restart, such as `|| async {{ … }}`",
-    note = "if this closure gives away a captured value, clone it in each call: `move || serve(name.clone())`",
+    note = "if this closure consumes a captured value, clone it in each call: `move || serve(name.clone())`",
     note = "if this is a future, pass a closure that returns it",
     note = "for code that uses tokio, write `tumult_sim::process::tokio(|| async {{ … }})` (feature `tokio`)",
     note = "for a plain function that uses threads or blocking calls, write `tumult_sim::process::program(main)`"

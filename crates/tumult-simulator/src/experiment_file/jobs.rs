@@ -155,7 +155,10 @@ impl Jobs<'_> {
         match answer {
             Ok(text) if text.is_empty() => Ok(0),
             Ok(text) => text.parse().map_err(|_| {
-                format!("{} is no number; let the query count, or mark the count by a group in `expect`", quoted(&text))
+                format!(
+                    "{} is no number; let the query count, or capture the count in a group in `expect`",
+                    quoted(&text)
+                )
             }),
             Err(error) if error.reason == Reason::Status(404) => Ok(0),
             Err(error) => Err(error.text),

@@ -52,7 +52,7 @@ fn record_faults_of_clients(ledger: &mut Ledger, definition: &Definition) {
     if definition.random_faults.is_none() && !definition.faults.is_empty() && definition.faults.iter().all(ends_client)
     {
         ledger.miss(Obligation::FaultGroup, "", &|| {
-            "the faults only end clients of the file; name a machine or a server".into()
+            "the faults only stop the experiment's own clients; name a machine or a server".into()
         });
     }
 }

@@ -178,7 +178,7 @@ pub(super) fn authorities(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
 /// Adds the fix to the error for the certificate that `openssl req -x509` creates by default.
 fn with_advice(error: String) -> String {
     let advice =
-        "; the certificate is that of an authority: remove `ca`, or create it with `-addext basicConstraints=CA:FALSE`";
+        "; the certificate is a CA certificate: remove `ca`, or create it with `-addext basicConstraints=CA:FALSE`";
     if error.contains("CaUsedAsEndEntity") { error + advice } else { error }
 }
 

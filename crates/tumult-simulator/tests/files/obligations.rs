@@ -91,7 +91,7 @@ fn file_whose_faults_only_end_its_clients_warns() {
     for (victim, warns) in [("c", true), ("other", false)] {
         let keys = PHASES.replace("min = 1", "min = 1, when = ['after']");
         let ran = run("victim.toml", file(&format!("seeds = 1\nfaults = ['at 1s kill {victim}']\n{keys}"), IDLE), &[]);
-        assert!(ran.code == 0 && ran.report.contains("only end clients") == warns, "{}", ran.report);
+        assert!(ran.code == 0 && ran.report.contains("own clients") == warns, "{}", ran.report);
     }
 }
 

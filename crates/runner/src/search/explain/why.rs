@@ -133,7 +133,8 @@ fn head(shrunk: &Shrunk) -> String {
     }
     let wall = shrunk.wall.as_secs_f64();
     let cut = if shrunk.cut_short { "; stopped at the time limit, which TUMULT_EXPLAIN=5m extends" } else { "" };
-    format!("{}      ({} replays, {wall:.1} s{cut})", parts.join(", "), shrunk.replays)
+    let noun = if shrunk.replays == 1 { "replay" } else { "replays" };
+    format!("{}      ({} {noun}, {wall:.1} s{cut})", parts.join(", "), shrunk.replays)
 }
 
 /// Returns the least amount of a fault with which the run still fails, if that is less than the full amount.
