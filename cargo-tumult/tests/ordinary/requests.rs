@@ -9,6 +9,14 @@ fn search(user: &User, options: &str, script: &str) -> Ran {
     user.run(&format!("{client}; TUMULT_WATCHDOG=1h,1s cargo tumult exec --search requests --env CLI=$CLI --folder ${{CLI%/bin/*}} {options} -- sh -c '{script}'"))
 }
 
+/// Searches a script whose `write` must change a column from 0 to 1, and is retried after an error.
+fn search_write(user: &User, write: &str) -> Ran {
+    let write = format!(r#"$CLI -c "{write}" >/dev/null"#);
+    let script =
+        format!(r#"$CLI -c "create table t as select 0 as n"; {write} || {write}; [ $($CLI -Atc "table t") = 1 ]"#);
+    search(user, "--server postgres", &script)
+}
+
 #[test]
 fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     let user = User::new("requests retry");
@@ -85,15 +93,16 @@ fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
 #[test]
 fn retried_update_of_any_form_is_a_finding_if_the_test_notices_it() {
     let user = User::new("requests update");
-    let setting = |value: &str| {
-        let update = format!(r#"$CLI -c "update t set n = {value}""#);
-        let script = format!(
-            r#"$CLI -c "create table t as select 0 as n"; {update} || {update}; [ $($CLI -Atc "table t") = 1 ]"#
-        );
-        search(&user, "--server postgres", &script)
-    };
+    let setting = |value: &str| search_write(&user, &format!("update t set n = {value}"));
     setting("greatest(n, 1)").has(0, &["1 passed"]);
     setting("coalesce(n, 0) + 1").has(1, &["coalesce(n, 0) + 1` ran twice"]);
+}
+
+#[test]
+fn reply_in_pieces_is_lost_after_its_commit() {
+    // The server sends the notice of the first statement at once, and would abort if it could not send the rows.
+    let write = "drop table if exists u; select pg_sleep(0.1); select generate_series(1, 2000); update t set n = n + 1";
+    search_write(&User::new("requests pieces"), write).has(1, &["ran twice", "ReadyForQuery"]);
 }
 
 #[test]

@@ -48,6 +48,8 @@ pub struct Reply {
     pub sent: Time,
     /// The position of that write among all of the run.
     pub position: u64,
+    /// Number of its writes.
+    pub writes: usize,
     /// Its messages in words.
     pub parts: Vec<String>,
 }
@@ -143,7 +145,8 @@ impl Log {
         } else if parts.iter().all(is_push) {
             return None;
         }
-        let reply = exchange.reply.get_or_insert(Reply { sent: write.at, position: self.writes, parts: vec![] });
+        let reply = exchange.reply.get_or_insert(Reply { sent: write.at, position: self.writes, ..Reply::default() });
+        reply.writes += 1;
         for part in parts.into_iter().filter(|part| !is_push(part)) {
             if reply.parts.len() < ROWS_MAX || !["DataRow ", "Row "].iter().any(|row| part.starts_with(row)) {
                 reply.parts.push(part);

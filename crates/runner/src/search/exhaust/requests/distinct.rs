@@ -64,7 +64,8 @@ impl<'a> Requests<'a> {
     /// Returns the shortest pattern of a request that matches the fewest other shapes. It then depends least on their number.
     fn pattern(&self, request: &Request<'_>, moment: Moment) -> Pattern {
         let (exchange, main) = (request.exchange, main_message(request.exchange));
-        let replies = [String::new(), main.map(|_| result(exchange)).unwrap_or_default()];
+        let replies = [String::new(), main.map(|_| result(exchange)).unwrap_or_default()]
+            .map(|words| format!("{words} {}", awaited_end(exchange)).trim().to_owned());
         let mut candidates = vec![];
         for count in [WORDS, WORDS_OF_STATEMENT] {
             // Except for a commit, the previous request is an accident of timing, as on a connection of a pool.
@@ -98,6 +99,13 @@ impl<'a> Requests<'a> {
         let handled = earlier.rfind(|it| it.receiver == request.exchange.sender)?;
         (handled.reply.as_ref()?.position > request.exchange.reply.as_ref()?.position).then_some(handled.sender)
     }
+}
+
+/// Returns the last message of a reply that Postgres sends in pieces. At an earlier piece, it has not committed yet.
+fn awaited_end(exchange: &Exchange) -> &'static str {
+    const READY: &str = "ReadyForQuery";
+    let last = exchange.reply.as_ref().filter(|it| it.writes > 1).and_then(|it| it.parts.last());
+    if last.is_some_and(|it| it.starts_with(READY)) { READY } else { "" }
 }
 
 /// Describes a request of a run, as in `worker -> db Query COMMIT`.
