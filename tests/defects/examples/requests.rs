@@ -35,8 +35,9 @@ fn measure(bug: Bug, is_random: bool) -> (f64, f64) {
             "{bug:?} {:?}",
             found.failure()
         );
-        let replays =
-            found.report().and_then(|it| it.split_once(" replays,")?.0.rsplit_once('(')?.1.parse::<u64>().ok());
+        let replays = found
+            .report()
+            .and_then(|it| it.split_once(" WHY ")?.1.split_once(" replay")?.0.rsplit_once('(')?.1.parse::<u64>().ok());
         ((found.runs() + replays.unwrap_or(0)) as f64, begun.elapsed().as_secs_f64() * 1e3)
     };
     let median = |mut all: Vec<f64>| *all.select_nth_unstable_by(SEARCHES / 2, f64::total_cmp).1;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
-use super::effects::{applied, retried, takes_id};
+use super::effects::{applied, retried, starts_over, takes_id};
 use super::record_omission;
 use super::shape::{WORDS_OF_STATEMENT, main_message, outline, statement};
 use crate::search::census::Ending;
@@ -155,7 +155,8 @@ impl Undisturbed {
             let again = *times
                 .iter()
                 .find(|it| **it > disturbed)
-                .filter(|it| !has_seen_reply(&all[**it]) && !takes_id(all, **it))?;
+                .filter(|it| !has_seen_reply(&all[**it]) && !takes_id(all, **it))
+                .filter(|it| !starts_over(all, &all[disturbed], &all[**it], write))?;
             let (usual, own) = (count(&self.exchanges, write), times.iter().filter(|it| **it == disturbed).count());
             (usual > 0 && times.len() == usual + own).then(|| {
                 let what =
@@ -219,6 +220,14 @@ impl Violation {
 mod tests {
     use super::super::effects::tests::{connection, second};
     use super::*;
+
+    #[test]
+    fn retry_that_first_deletes_its_key_repeats_nothing() {
+        let usual = Undisturbed { exchanges: connection(&["INCR a => 1"]), ended_at: second(1) };
+        let finding = |line| usual.repeated_effect(&connection(&["INCR a => 1", line, "INCR a => 1"]), 0, Time::MAX);
+        assert!(finding("DEL a => 1").is_none() && finding("DEL b => 1").is_some());
+        assert!(finding("SET a 0 NX => nil").is_some() && finding("SET b a => OK").is_some());
+    }
 
     #[test]
     fn write_is_repeated_only_if_its_first_reply_has_not_arrived() {

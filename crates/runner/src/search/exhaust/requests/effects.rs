@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::shape::{is_error, main_message, main_reply, statement};
 use tumult_scenario::requests::Exchange;
 
-/// The commands of Redis that add to a key, that take from it, and the commands and statements that undo an addition.
+/// The commands of Redis that add to a key, and those that take from it.
 const ADDITIONS: [&str; 12] = [
     "APPEND",
     "DECR",
@@ -21,7 +21,6 @@ const ADDITIONS: [&str; 12] = [
     "ZINCRBY",
 ];
 const POPS: [&str; 9] = ["BLMOVE", "BLPOP", "BRPOP", "LMOVE", "LPOP", "RPOP", "RPOPLPUSH", "SPOP", "ZPOPMIN"];
-const RESETS: [&str; 6] = ["DEL", "UNLINK", "LREM", "SET", "DELETE", "TRUNCATE"];
 
 /// Returns the successful messages of each transaction or lone request, with the index of the request that has committed them.
 fn committed(all: &[Exchange]) -> Vec<(usize, Vec<&str>)> {
@@ -68,7 +67,7 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
             {
                 applied.push((index, message));
             }
-            resets.extend(tokens.first().is_some_and(|it| RESETS.contains(&&**it)).then_some(tokens));
+            resets.push(cleared(&tokens).to_vec());
         }
     }
     applied
@@ -88,17 +87,44 @@ pub(super) fn retried(all: &[Exchange], first: usize) -> Option<(usize, &str)> {
 /// Like [`retried`], for any statement that has changed rows according to the server.
 fn committed_twice(all: &[Exchange], first: usize) -> Option<(usize, &str)> {
     let mut commits = committed(all).into_iter();
-    let (_, original) = commits.find(|(index, _)| *index == first)?;
+    let (_, mut original) = commits.find(|(index, _)| *index == first)?;
+    let transaction = all[first].earlier(all).take_while(|it| it.leaves_transaction_open()).chain([&all[first]]);
+    let writes: Vec<&str> = transaction.filter(|it| changes_rows(it)).filter_map(main_message).collect();
+    original.retain(|it| writes.contains(it));
     commits.find_map(|(again, repeated)| {
-        let changing = all[first + 1..=again].iter().filter(|it| it.reply_parts().iter().any(|it| changes_rows(it)));
+        let changing = all[first + 1..=again].iter().filter(|it| changes_rows(it));
         let write = changing.filter_map(main_message).find(|it| original.contains(it) && repeated.contains(it))?;
         Some((again, write))
     })
 }
 
-fn changes_rows(reply: &str) -> bool {
-    let words: Vec<&str> = reply.split(' ').collect();
-    matches!(words[..], ["CommandComplete", "INSERT" | "UPDATE" | "DELETE" | "MERGE", .., rows] if rows != "0")
+fn changes_rows(exchange: &Exchange) -> bool {
+    exchange.reply_parts().iter().any(|reply| match reply.split(' ').collect::<Vec<_>>()[..] {
+        [.., "0"] => false,
+        ["CommandComplete", "INSERT" | "UPDATE" | "DELETE" | "MERGE", ..] => true,
+        // A `WITH` query that selects the rows that it has changed.
+        ["CommandComplete", "SELECT", _] => {
+            exchange.request.iter().flat_map(|it| tokens(it)).any(|it| it == "RETURNING")
+        }
+        _ => false,
+    })
+}
+
+/// Returns whether the connection of a `retry` has deleted the key or the table of its `write` since the `first` attempt.
+pub(super) fn starts_over(all: &[Exchange], first: &Exchange, retry: &Exchange, write: &str) -> bool {
+    let since = retry.earlier(all).take_while(|it| it.position > first.position);
+    let is_void = |reply: &String| is_error(reply) || ["nil", "0", "CommandComplete DELETE 0"].contains(&&**reply);
+    let mut messages = since.filter(|it| !it.reply_parts().iter().any(is_void)).flat_map(|it| &it.request);
+    target(&tokens(write), false).is_some_and(|name| messages.any(|it| cleared(&tokens(it)).contains(name)))
+}
+
+/// Returns the tokens that name the keys or the tables in which a message undoes additions.
+fn cleared(tokens: &[String]) -> &[String] {
+    match tokens.first().map(String::as_str) {
+        Some("SET" | "LREM") => tokens.get(1..2).unwrap_or_default(),
+        Some("DEL" | "UNLINK" | "DELETE" | "TRUNCATE") => &tokens[1..],
+        _ => &[],
+    }
 }
 
 /// Returns whether a request increments a counter whose value then names a key. A repetition only skips an ID.
@@ -115,10 +141,13 @@ fn changes_no_row(reply: &str) -> bool {
     ["CommandComplete INSERT 0 0", "CommandComplete UPDATE 0"].contains(&reply)
 }
 
-/// Splits a command or a statement, in upper case, and without quotes, parentheses and a leading comment.
+/// Splits a command or a statement, in upper case, and without strings, quotes, parentheses and a leading comment.
 fn tokens(message: &str) -> Vec<String> {
     let Some(sql) = statement(message) else { return message.split(' ').map(str::to_ascii_uppercase).collect() };
     let sql = sql.strip_prefix("/*").and_then(|rest| rest.split_once("*/")).map_or(sql, |(_, rest)| rest);
+    let parts: Vec<&str> = sql.split('\'').collect();
+    // With an unpaired quote, as in a comment, the strings cannot be told from the code.
+    let sql = parts.iter().copied().step_by(if parts.len() % 2 == 1 { 2 } else { 1 }).collect::<Vec<_>>().join(" ? ");
     let bare = sql.to_ascii_uppercase().replace('"', "").replace(['(', ')', ',', ';'], " ");
     let spaced = ['=', '+', '-'].iter().fold(bare, |sql, sign| sql.replace(*sign, &format!(" {sign} ")));
     spaced.split_whitespace().map(|it| it.rsplit('.').next().unwrap_or(it).to_owned()).collect()
@@ -181,6 +210,12 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn query_that_selects_its_deleted_rows_is_a_write() {
+        let pop = "Query WITH a AS (DELETE FROM q RETURNING n) TABLE a => CommandComplete SELECT 1; ReadyForQuery";
+        assert!(retried(&connection(&[pop, pop]), 0).is_some());
+    }
+
+    #[test]
     fn any_statement_is_retried_if_it_commits_changed_rows_again() {
         let again = |first: &str, second: &str| {
             let lines = [first, second].map(|reply| format!("Query WITH a AS (b) c => CommandComplete {reply}"));
@@ -189,6 +224,7 @@ pub(super) mod tests {
         let (done, open) = ("DELETE 1; ReadyForQuery", "DELETE 1; ReadyForQuery, in a transaction");
         assert_eq!(again(done, done), Some(1));
         assert_eq!(again(done, "DELETE 0; ReadyForQuery"), None);
+        assert_eq!(again("DELETE 0; ReadyForQuery", done), None);
         assert_eq!((again(done, open), again(open, done)), (None, None));
         assert_eq!(again("SELECT 1; ReadyForQuery", "SELECT 1; ReadyForQuery"), None);
     }
@@ -234,6 +270,8 @@ pub(super) mod tests {
         assert!(counts(r#"UPDATE "t" SET "n" = ("t"."n" + 1)"#, "UPDATE 1"));
         assert!(!counts("INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING", "INSERT 0 0"));
         assert!(!counts("INSERT INTO t VALUES (1) ON CONFLICT (n) DO UPDATE SET m = 1", "INSERT 0 1"));
+        assert!(counts("INSERT INTO t VALUES ('do update, or do update not')", "INSERT 0 1"));
+        assert!(!counts("INSERT INTO t VALUES ($$it's$$) ON CONFLICT (n) DO UPDATE SET m = 1", "INSERT 0 1"));
         assert!(of(&["SET a 1 => OK", "LPOP a => nil", "INCR a => error WRONGTYPE"]).is_empty());
     }
 }
