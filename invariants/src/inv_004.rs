@@ -4,7 +4,7 @@ use tumult_sim::{Verdict, invariant, violated};
 
 use crate::WorkHistory;
 
-/// Recovery restores correctness: after it, no completed work is denied and no accepted work is dropped.
+/// Recovery restores correctness: after it, no completed work is forgotten and no accepted work is dropped.
 ///
 /// A job counts as accepted or completed once a client or a worker got the confirmation.
 #[invariant(id = "INV_004", tags = ["data", "recovery"])]

@@ -12,7 +12,7 @@ pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], sympt
     let change = if is_open { ", replace the key `open` by" } else { " and has no switch, add" };
     for (id, event) in invariants.chain(texts) {
         let advice = if id == SYMPTOM.id || is_declared(ledger, id) {
-            let otherwise = advice(runs, "widen the trigger, raise `seeds`, or pin a run that fails");
+            let otherwise = advice(runs, "inject more or longer faults, raise `seeds`, or pin a run that fails");
             format!("if the bug is fixed{change} `fixed = \"VERSION\"`; otherwise, {otherwise}")
         } else {
             format!("the scenario never checks it; call `x.always({id}, &state)`")
