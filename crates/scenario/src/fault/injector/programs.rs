@@ -15,7 +15,7 @@ impl Injector {
             }
             Some(Action::Cancel(process)) => {
                 let why =
-                    "no `cancellable` future is at its point; let the fault wait for `NAME waits` or `NAME wakes`";
+                    "no `cancellable` future to drop; trigger the fault at the point `NAME waits` or `NAME wakes`";
                 let result = run.suspensions.borrow_mut().cancel(process).then(String::new).ok_or(why);
                 let world = &mut run.world.borrow_mut();
                 caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
