@@ -53,8 +53,13 @@ fn committed(all: &[Exchange]) -> Vec<(usize, Vec<&str>)> {
 
 /// Returns each committed write whose text shows that it is not idempotent, with the index of its commit.
 pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
-    let temporary: Vec<Vec<String>> =
-        all.iter().flat_map(|it| &it.request).map(|it| tokens(it)).filter(|it| creates_temporary(it)).collect();
+    let temporary: Vec<String> = all
+        .iter()
+        .flat_map(|it| &it.request)
+        .map(|it| tokens(it))
+        .filter(|it| creates_temporary(it))
+        .flatten()
+        .collect();
     let mut applied = vec![];
     for (index, messages) in committed(all) {
         let replies = all[index].reply_parts();
@@ -62,12 +67,10 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
         let mut resets = temporary.clone();
         for message in messages {
             let tokens = tokens(message);
-            if target(&tokens, may_be_empty).is_some_and(|name| resets.iter().all(|it| !it.contains(name)))
-                && !is_shortened(message)
-            {
+            if target(&tokens, may_be_empty).is_some_and(|name| !resets.contains(name)) && !is_shortened(message) {
                 applied.push((index, message));
             }
-            resets.push(cleared(&tokens).to_vec());
+            resets.extend_from_slice(cleared(&tokens));
         }
     }
     applied
@@ -91,10 +94,13 @@ fn committed_twice(all: &[Exchange], first: usize) -> Option<(usize, &str)> {
     let transaction = all[first].earlier(all).take_while(|it| it.leaves_transaction_open()).chain([&all[first]]);
     let writes: Vec<&str> = transaction.filter(|it| changes_rows(it)).filter_map(main_message).collect();
     original.retain(|it| writes.contains(it));
-    commits.find_map(|(again, repeated)| {
-        let changing = all[first + 1..=again].iter().filter(|it| changes_rows(it));
-        let write = changing.filter_map(main_message).find(|it| original.contains(it) && repeated.contains(it))?;
-        Some((again, write))
+    let changing = (first + 1..all.len()).filter(|index| changes_rows(&all[*index]));
+    let retries: Vec<(usize, &str)> = changing
+        .filter_map(|index| Some((index, main_message(&all[index]).filter(|it| original.contains(it))?)))
+        .collect();
+    commits.find_map(|(commit, messages)| {
+        let (_, write) = retries.iter().find(|(index, write)| *index <= commit && messages.contains(write))?;
+        Some((commit, *write))
     })
 }
 
