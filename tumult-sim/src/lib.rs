@@ -35,7 +35,7 @@
 //! }
 //!
 //! let mut sim = Sim::new(0x5eed);
-//! let server = sim.process("server", process::tokio(serve));
+//! let server = sim.process("server", process::tokio_multi_thread(serve));
 //! let client = sim.client("client", process::tokio(async || request().await.unwrap()));
 //! sim.link(client, server).loss(0.1);
 //! sim.fault(Fault::kill(server).lasting(Duration::from_secs(3)));
@@ -70,7 +70,7 @@
 //! # Run many seeds
 //!
 //! In your own crate, a test is a function `#[tumult_sim::test(seeds = 500)] fn name(sim: &mut Sim)`. It runs once for
-//! each seed, and each seed produces different latencies, packet losses and task orders. The report of a failing seed
+//! each seed, and each seed produces different latencies, packet losses and thread orders. The report of a failing seed
 //! explains the cause, and contains the command that replays the run. [`test`](macro@test) lists the options.
 //!
 //! # Modules

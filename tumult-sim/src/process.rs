@@ -6,8 +6,8 @@
 //!   `tumult_sim`;
 //! - [`program`]: a plain function of unmodified code, such as a `main`, with threads, sockets and files of std and any
 //!   crate;
-//! - `tokio` (feature `tokio`): an async closure on a regular tokio runtime, like a program whose `main` is a
-//!   `block_on`;
+//! - `tokio_multi_thread` and `tokio` (feature `tokio`): an async closure on a regular tokio runtime, with worker threads
+//!   as under `#[tokio::main]`, or with one thread as under `#[tokio::test]`;
 //! - `command` (feature `executables`): a Linux executable in any language.
 //!
 //! A function that owns a value, such as the receiver of a channel, can run only once. Pass the future itself to
@@ -24,4 +24,4 @@ pub use tumult_scenario::process::{
     random_u64, random_unit, shuffle, shutdown_requested, signal,
 };
 #[cfg(feature = "tokio")]
-pub use tumult_scenario::process::{tokio, tokio_once};
+pub use tumult_scenario::process::{tokio, tokio_multi_thread, tokio_once};

@@ -65,7 +65,13 @@ pub const FEW_EARLY_WAKES: usize = 3;
 /// The name under which the suspension of a thread at an atomic operation is recorded. It is no `buggify!` site either.
 pub const SUSPENSION: &str = "suspension at an atomic operation";
 
-/// The beginning of the names of the trace's points that describe such a suspension, and what happens meanwhile.
+/// The same on a machine whose threads are suspended only where tokio tasks use shared state.
+pub const TASK_SUSPENSION: &str = "suspension in a task";
+
+/// The name of the single hit with which the work of a run's machines overlaps.
+pub const OVERLAP: &str = "overlap";
+
+/// The beginning of the names of the trace's points that describe a suspension, and what happens meanwhile.
 pub const SWITCH: &str = "switch: ";
 
 /// The name under which the stall of a thread at the start of its turn is recorded.
@@ -85,6 +91,11 @@ impl Fired {
         (thread as u64) << THREAD_SHIFT | point >> (u64::BITS - THREAD_SHIFT)
     }
 
+    /// Returns whether the hit suspends a thread between two calls.
+    pub fn is_suspension(&self) -> bool {
+        self.site == SUSPENSION || self.site == TASK_SUSPENSION
+    }
+
     /// Describes the hit in a report.
     pub fn words(&self) -> String {
         if let Some(variation) = super::Variation::of(self) {
@@ -98,7 +109,11 @@ impl Fired {
             0 => "the main thread".to_owned(),
             number => format!("thread {number}"),
         };
-        if self.site == SUSPENSION {
+        if self.site == OVERLAP {
+            return "work overlaps: packets that are sent together arrive together, or a machine wakes up late"
+                .to_owned();
+        }
+        if self.is_suspension() {
             return format!("{} of {by} is suspended between two calls, while the others run", thread());
         }
         if self.site == STALL {
@@ -194,7 +209,7 @@ pub trait ChoicesInternals {
     /// Returns whether every decision is made by the seed.
     fn is_default(&self) -> bool;
 
-    /// Returns the process names that the choices contain.
+    /// Returns the processes that must be declared when the run starts. A hit may belong to one that is declared later.
     fn names(&self) -> impl Iterator<Item = &str>;
 }
 
@@ -205,8 +220,7 @@ impl ChoicesInternals for Choices {
 
     fn names(&self) -> impl Iterator<Item = &str> {
         let messages = self.messages.iter().flatten().flat_map(|m| [&*m.from, &*m.to]);
-        let sites = self.buggify.iter().flatten().map(|f| &*f.process).filter(|name| !name.is_empty());
-        messages.chain(sites).chain(self.absent.iter().map(String::as_str))
+        messages.chain(self.absent.iter().map(String::as_str))
     }
 }
 

@@ -27,8 +27,8 @@ mod zone;
 
 pub use cache::prefetch;
 pub use choices::{
-    Branch, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, Redraw, SPLIT, STALL, STALL_IN_TURN, SUSPENSION,
-    SWITCH, Step,
+    Branch, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, OVERLAP, Redraw, SPLIT, STALL, STALL_IN_TURN,
+    SUSPENSION, SWITCH, Step, TASK_SUSPENSION,
 };
 pub use choices::{Choices, ChoicesInternals};
 pub use disk_change::{DiskChange, DiskChangeInternals, Latent};

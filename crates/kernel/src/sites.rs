@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use tumult_base::{Counter, EARLY_WAKE, Fired, Key, Probability, ProcessId, SPLIT, STALL, SUSPENSION, stable_hash};
+use tumult_base::{Counter, EARLY_WAKE, Fired, Key, Probability, ProcessId, SPLIT, STALL, stable_hash};
 
 /// Counts how often a mark was reached, and how often its condition held.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,9 +164,9 @@ impl Sites {
         chance.draw(EARLY_WAKE, self.wakes_early, Some(by), self.chosen.as_deref(), &mut self.fired)
     }
 
-    /// Returns whether a thread of a process may be suspended where that was drawn, and records the suspension.
-    pub fn allows_suspension(&mut self, process: &str, hit: u64) -> bool {
-        self.allows(SUSPENSION, process, hit)
+    /// Returns whether any hit of a site may fire in a process.
+    pub fn allows_any(&self, site: &str, process: &str) -> bool {
+        self.chosen.as_ref().is_none_or(|those| those.iter().any(|hit| hit.site == site && hit.process == process))
     }
 
     /// Returns whether a hit that was drawn elsewhere may fire, and records it if so.
@@ -239,7 +239,7 @@ impl Chance {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_base::Seed;
+    use tumult_base::{SUSPENSION, Seed};
 
     const HALF: fn() -> Probability = || Probability::new(0.5).unwrap();
 
@@ -299,10 +299,10 @@ mod tests {
     #[test]
     fn suspensions_can_be_removed_from_a_run() {
         let mut all = Sites::new(&Key::root(Seed(1)));
-        assert!(all.allows_suspension("p", 7) && all.allows_suspension("p", 9));
+        assert!(all.allows(SUSPENSION, "p", 7) && all.allows(SUSPENSION, "p", 9));
         let mut second = Sites { chosen: Some(vec![all.fired[1].clone()]), ..Sites::new(&Key::root(Seed(1))) };
         let asked = [("p", 7), ("p", 9), ("q", 9)];
-        assert_eq!(asked.map(|(process, hit)| second.allows_suspension(process, hit)), [false, true, false]);
+        assert_eq!(asked.map(|(process, hit)| second.allows(SUSPENSION, process, hit)), [false, true, false]);
     }
 
     #[test]

@@ -76,6 +76,7 @@ impl Machine {
     /// Begins the current incarnation of the process `id`.
     pub(crate) fn begin(id: ProcessId, shares_statics: bool) -> Rc<Self> {
         let (incarnation, key) = runtime::with(|w| {
+            w.net.overlap.iter_mut().for_each(|overlap| overlap.start(id, w.core.now));
             let process = w.processes.get_mut(id);
             // The first process handles every signal itself, in `signals`.
             process.takes_signals = u64::MAX;

@@ -32,6 +32,7 @@ mod nagle;
 mod names;
 mod os;
 mod output;
+mod overlap;
 mod polled;
 mod polls;
 mod receives;

@@ -29,6 +29,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),
         list("not explored", subjects(Obligation::Omissions)),
+        list("tokio had one thread and a fixed task order in", subjects(Obligation::SingleThreads)),
         list("allowed", allowed.iter().map(first_line).collect()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")

@@ -159,4 +159,6 @@ obligations! {
     Refusals => Counted, None;
     /// The behaviour that the test could have explored.
     Omissions => Counted, None;
+    /// The processes whose tokio runtime has one thread.
+    SingleThreads => Counted, None;
 }

@@ -6,10 +6,13 @@ unsafe extern "C" {
     fn _Unwind_Backtrace(visit: extern "C" fn(*mut c_void, *mut c_void) -> c_int, argument: *mut c_void) -> c_int;
     fn _Unwind_GetIP(frame: *mut c_void) -> usize;
     fn _Unwind_GetCFA(frame: *mut c_void) -> usize;
+    fn _Unwind_GetRegionStart(frame: *mut c_void) -> usize;
 }
 
 /// The result with which a visitor continues with the next frame.
 const URC_NO_REASON: c_int = 0;
+/// The result with which it ends the unwinding.
+const URC_NORMAL_STOP: c_int = 4;
 
 /// Writes all return addresses of the calling thread's stack to `into`, innermost first.
 pub(in super::super) fn frames(into: &mut Vec<usize>) {
@@ -23,6 +26,23 @@ pub(in super::super) fn frames(into: &mut Vec<usize>) {
     unsafe { _Unwind_Backtrace(visit, std::ptr::from_mut(into).cast()) };
 }
 
+/// Calls `is_last` for each frame of the calling thread's stack, innermost first, with the start of its function and its stack
+/// pointer. Returns whether that has ended the visit.
+pub(super) fn visit_frames(is_last: &mut dyn FnMut(usize, usize) -> bool) -> bool {
+    type State<'a> = (&'a mut dyn FnMut(usize, usize) -> bool, bool);
+    extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
+        // SAFETY: `argument` is the state below. The unwinder passes a frame of this stack.
+        let ((is_last, has_ended), start, pointer) =
+            unsafe { (&mut *argument.cast::<State<'_>>(), _Unwind_GetRegionStart(frame), _Unwind_GetCFA(frame)) };
+        *has_ended = is_last(start, pointer);
+        if *has_ended { URC_NORMAL_STOP } else { URC_NO_REASON }
+    }
+    let mut state: State<'_> = (is_last, false);
+    // SAFETY: `visit` has the signature that the unwinder calls, and the state outlives the call.
+    unsafe { _Unwind_Backtrace(visit, (&raw mut state).cast()) };
+    state.1
+}
+
 /// The return addresses on a stack, with their places. They show that the stack is still the same, in much less time than
 /// unwinding takes.
 #[derive(Debug)]
@@ -31,19 +51,13 @@ pub struct ReturnAddresses(Vec<(usize, usize)>);
 impl ReturnAddresses {
     /// Notes the return addresses on the calling thread's stack beyond `from`, an address in the frame of a caller.
     pub fn beyond(from: usize) -> Self {
-        extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
-            // SAFETY: `argument` is the vector below. The unwinder passes a frame of this stack, and the address at which
-            // it continues is the last word before the frame.
-            unsafe {
-                let at = _Unwind_GetCFA(frame) - size_of::<usize>();
-                (*argument.cast::<Vec<(usize, usize)>>()).push((at, (at as *const usize).read()));
-            }
-            URC_NO_REASON
-        }
         let mut all: Vec<(usize, usize)> = vec![];
-        // SAFETY: `visit` has the signature that the unwinder calls, and the vector outlives the call.
-        unsafe { _Unwind_Backtrace(visit, (&raw mut all).cast()) };
-        all.retain(|(at, _)| *at > from);
+        visit_frames(&mut |_, pointer| {
+            let at = pointer - size_of::<usize>();
+            // SAFETY: the address at which a frame continues is the last word before it.
+            all.extend((at > from).then(|| (at, unsafe { (at as *const usize).read() })));
+            false
+        });
         Self(all)
     }
 

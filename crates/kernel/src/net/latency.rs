@@ -90,6 +90,14 @@ pub(super) enum Sampler {
 }
 
 impl Sampler {
+    /// Returns the highest latency that can be sampled, if there is one.
+    pub(super) const fn highest(&self) -> Option<Duration> {
+        match *self {
+            Self::Uniform { low, span } => Some(Duration::from_nanos(low + span.saturating_sub(1))),
+            Self::Exponential { .. } | Self::LogNormal { .. } => None,
+        }
+    }
+
     /// Maps a uniform 64-bit random number to a latency in nanoseconds, by the inverse of the distribution. So each
     /// sample needs only one random number.
     #[cfg_attr(not(debug_assertions), inline(always))]

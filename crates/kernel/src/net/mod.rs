@@ -9,6 +9,7 @@
 //! | `impairments.rs`, `overlay.rs`, `chosen.rs` | bandwidth, jitter and burst losses, link faults, and selected random decisions |
 //! | `udp_sockets.rs`, `datagrams.rs` | datagram sockets |
 //! | `streams.rs`, `tcp/` | streams |
+//! | `overlap.rs` | common latencies and late wake-ups, with which the work of a machine overlaps |
 //! | `prefetch.rs` | cache hints for the next arrivals |
 //! | `slab.rs` | the table for sockets, connections, listeners and pipes |
 
@@ -22,6 +23,7 @@ mod impairments;
 mod latency;
 mod link;
 pub mod memory;
+mod overlap;
 mod overlay;
 mod packet;
 mod passage;
@@ -43,6 +45,7 @@ pub use directory::{DNS_ATTEMPTS, DNS_TIMEOUT, Directory};
 pub use latency::Latency;
 pub use link::LinkConfig;
 pub(crate) use link::Links;
+pub use overlap::Overlap;
 pub use packet::{DropReason, DropReasonInternals};
 pub use packet::{Marks, Packet, Packets, copy};
 pub use pipe::{PIPE_BUF, PipeEnd, PipeId, PipeReadiness, Pipes};
@@ -79,6 +82,8 @@ pub struct Net {
     /// The TCP ports of each loopback that lead to a port of a server, unless the machine listens there itself.
     pub published: std::collections::BTreeMap<u16, (ProcessId, u16)>,
     impairments: Impairments,
+    /// Set if the work of unmodified programs overlaps in this run.
+    pub overlap: Option<Overlap>,
     /// The packets on the loopback that arrive within the current call. The first one is being delivered.
     loopback_queue: std::collections::VecDeque<u32>,
     key: Key,
@@ -104,6 +109,7 @@ impl Net {
             directory: Directory::new(key),
             published: std::collections::BTreeMap::new(),
             impairments: Impairments::default(),
+            overlap: None,
             loopback_queue: std::collections::VecDeque::new(),
             key: key.child("net"),
             sent: 0,
@@ -119,6 +125,7 @@ impl Net {
         self.key = self.key.numbered(salt);
         self.links.branch(salt);
         self.directory.branch(salt);
+        self.overlap.iter_mut().for_each(|overlap| overlap.branch(salt));
     }
 
     /// Adds the next process to the network. Random draws of links are keyed by names, so adding processes or declaring

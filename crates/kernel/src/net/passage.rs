@@ -14,7 +14,7 @@ use super::latency::Sampler;
 use super::link::{Link, Settings};
 use super::overlay::{Overlays, RandomEvent};
 use super::packet::Packet;
-use super::{DropReason, RuleOutcome};
+use super::{DropReason, Overlap, RuleOutcome};
 use crate::core::Core;
 
 /// The draw slots of a message's number, one for each kind of decision.
@@ -80,6 +80,7 @@ pub(super) fn decide(
     link: &mut Link,
     settings: &Settings,
     impairments: &mut Impairments,
+    overlap: Option<&Overlap>,
     packet: &mut Packet,
     rules: RuleOutcome,
 ) -> Result<Passage, DropReason> {
@@ -104,7 +105,10 @@ pub(super) fn decide(
     }
 
     let sent_ns = core.now.as_nanos().saturating_add(rules.delay_ns).saturating_add(conditions.delay_ns);
-    let latency_ns = conditions.latency_ns(key.draw(number, slot::LATENCY));
+    let latency_ns = conditions.latency_ns(match overlap {
+        Some(overlap) => overlap.latency_draw(core.now),
+        None => key.draw(number, slot::LATENCY),
+    });
     let mut at = Time::from_nanos(sent_ns.saturating_add(latency_ns));
     if conditions.happens(RandomEvent::Reorder, (key, number, slot::REORDER), packet, overlays) {
         let span_ns = latency_ns.saturating_mul(REORDER_SPAN);

@@ -13,7 +13,7 @@ use crate::trace::Kind;
 use tumult_base::{Counter, ProcessId, Time, scale_draw};
 
 /// The delay between the two pieces of a split segment.
-const SPLIT_BY: Duration = Duration::from_micros(50);
+pub(super) const SPLIT_BY: Duration = Duration::from_micros(50);
 /// The payload of an Ethernet frame.
 const FRAME: u16 = 1448;
 

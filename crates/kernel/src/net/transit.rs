@@ -79,10 +79,13 @@ impl Net {
         core.trace.note_send(core.now, (pair, packet.number), payload, || packet.header());
         packet.cause = event;
 
-        match passage::decide(core, link, settings, &mut self.impairments, packet, rules) {
+        match passage::decide(core, link, settings, &mut self.impairments, self.overlap.as_ref(), packet, rules) {
             Ok(passage) => {
                 debug_assert!(passage.at >= core.now, "a packet arrives after it was sent");
                 schedule(core, passage.at);
+                if self.overlap.is_some() {
+                    self.note_inbound(core, slot, passage.at);
+                }
                 if passage.copies > 0 {
                     self.duplicate(core, slot, passage.copies, passage.copies_at);
                 }

@@ -6,6 +6,7 @@ mod choices;
 mod effects;
 mod lifecycle;
 mod memory;
+mod overlap;
 mod polls;
 mod prefetch;
 mod stalls;

@@ -143,8 +143,8 @@ impl World {
     }
 
     /// Returns whether a thread of a process may be suspended where that was drawn, and records the suspension.
-    pub fn allows_suspension(&mut self, process: ProcessId, hit: u64) -> bool {
-        self.sites.allows_suspension(&self.processes.get(process).name, hit)
+    pub fn allows_suspension(&mut self, site: &str, process: ProcessId, hit: u64) -> bool {
+        self.sites.allows(site, &self.processes.get(process).name, hit)
     }
 
     /// Schedules the cues that wait for this poll of `process`, for just after the current instant.

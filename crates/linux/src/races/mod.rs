@@ -5,10 +5,12 @@
 //!
 //! - [`watch`]: the stretches of a thread in which it looks at its points
 //! - [`odds`]: the random decisions, which belong to places in the code and not to threads
+//! - [`tasks`]: the points of tokio tasks, to which most runs with worker threads confine their suspensions
 //! - [`suspended`]: the suspended threads, and the order in which all threads run until none is left
 
 mod odds;
 mod suspended;
+mod tasks;
 mod watch;
 
 pub(crate) use suspended::{Name, Suspensions};
@@ -18,6 +20,7 @@ pub(crate) use watch::{Watch, after_call, after_wait, before_call, call_function
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use self::tasks::Part;
 use crate::busy;
 use crate::stalls;
 use crate::thread::{Thread, me};
@@ -42,6 +45,16 @@ pub fn prepare() {
 fn are_on() -> bool {
     let are_fixed = original_static(&ARE_ADDRESSES_FIXED).load(Ordering::Relaxed);
     runtime::with(|w| w.sites.suspends_threads.unwrap_or(are_fixed || w.sites.repeats_suspension))
+}
+
+/// Notes that the calling thread starts another one.
+pub(crate) fn note_start(me: &Thread, started: &Thread) {
+    me.watch.has_started_thread.set(true);
+    if are_on() {
+        let suspensions = &me.machine().suspensions;
+        suspensions.tasks.note_start(me, started.number);
+        suspensions.update_odds(me);
+    }
 }
 
 /// The kinds of plain accesses to memory.
@@ -80,6 +93,8 @@ impl Action {
 struct Point {
     action: Action,
     address: usize,
+    /// The address of the instruction.
+    code: usize,
     /// A number for the instruction that is the same in all images and processes.
     instruction: u32,
     /// The stack pointer.
@@ -112,7 +127,7 @@ fn on_access(place: usize, address: usize, access: Access) {
     let stack = (&raw const address).addr();
     if me().is_some_and(|me| interpose::is_hosting() && !me.watch.is_on_stack(address, stack)) {
         let instruction = interpose::offset_in_program(place) as u32;
-        reach(place, Point { action: Action::Plain(access), address, instruction, stack });
+        reach(Point { action: Action::Plain(access), address, code: place, instruction, stack });
     }
 }
 
@@ -132,9 +147,9 @@ pub(crate) fn before_remote_atomic(me: &'static Thread, place: usize, address: u
 }
 
 fn visit_remote(me: &'static Thread, action: Action, place: usize, address: usize) {
-    me.machine().suspensions.follow_branch();
+    me.machine().suspensions.update_odds(me);
     me.watch.renew();
-    visit(me, Point { action, address, instruction: place as u32, stack: 0 });
+    visit(me, Point { action, address, code: place, instruction: place as u32, stack: 0 });
     if me.watch.is_ending.get() {
         me.stop();
     }
@@ -142,16 +157,16 @@ fn visit_remote(me: &'static Thread, action: Action, place: usize, address: usiz
 
 extern "C" fn on_atomic(description: Description, code: usize, address: usize, stack: usize) {
     let action = Action::Atomic(description.operation());
-    reach(code, Point { action, address, instruction: description.fingerprint(), stack });
+    reach(Point { action, address, code, instruction: description.fingerprint(), stack });
 }
 
-/// Handles a point of the instruction at `code`. Reports find the line of a switch by the name of this function.
+/// Handles a point. Reports find the line of a switch by the name of this function.
 #[inline(never)]
-fn reach(code: usize, point: Point) {
+fn reach(point: Point) {
     let Some(me) = me().filter(|_| interpose::is_hosting()) else { return };
     // The code of the simulation has points too.
     atomics::set_watcher(None);
-    let goes_on = if is_of_process(me, code) && busy::can_be_suspended() {
+    let goes_on = if is_of_process(me, point.code) && busy::can_be_suspended() {
         errno::preserved(|| {
             interpose::outside(|| {
                 let goes_on = !me.watch.is_passive.get() && visit(me, point);
@@ -190,12 +205,14 @@ fn is_of_process(me: &Thread, code: usize) -> bool {
 fn visit(me: &'static Thread, point: Point) -> bool {
     let suspensions = &me.machine().suspensions;
     let (place, visits) = me.watch.count_visit(&point);
-    let draws = suspensions.odds.get().at(place, visits);
+    let odds = suspensions.odds.get();
+    let part = odds.are_confined().then(|| suspensions.tasks.part_of(me, &point));
+    let draws = part.map_or_else(|| odds.at(place, visits), |part| odds.in_task(place, visits, me.number, part));
     if let Action::Atomic(_) = point.action {
         stalls::may_stall_at_atomic(me, draws.name(), visits, point.action.words());
     }
-    let is_suspended =
-        (draws.suspends(point.action) || suspensions.is_any_due()) && suspensions.suspend(me, point, draws);
+    let hands_over = suspensions.is_any_due() && part.is_none_or(|part| part == Part::Start);
+    let is_suspended = (draws.suspends(point.action) || hands_over) && suspensions.suspend(me, point, draws);
     // The access follows.
     suspensions.note_access(me, &point, draws);
     if is_suspended && !watch::is_worthwhile(me) && !stalls::can_stall_in_turn(me) {

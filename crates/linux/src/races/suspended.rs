@@ -12,10 +12,11 @@ use std::rc::Rc;
 
 use super::Point;
 use super::odds::{Draws, Odds};
+use super::tasks::Tasks;
 use super::watch::is_worthwhile;
 use crate::machine::Machine;
 use crate::thread::Thread;
-use tumult_base::{Counter, Fired, SWITCH};
+use tumult_base::{Counter, Fired, SUSPENSION, SWITCH, TASK_SUSPENSION};
 use tumult_kernel::world::Actor;
 use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Run};
@@ -28,6 +29,7 @@ const TURNS_MAX: u64 = 4096;
 #[derive(Debug)]
 pub(crate) struct Suspensions {
     pub(super) odds: Cell<Odds>,
+    pub(super) tasks: Tasks,
     /// In the order of their suspension.
     threads: RefCell<Vec<Suspended>>,
     phase: Cell<Phase>,
@@ -63,6 +65,10 @@ impl Suspended {
     const fn new(thread: &'static Thread, point: Point, standing: Standing, draws: Draws) -> Self {
         Self { thread, point, standing, rank: draws.rank(), is_patient: draws.is_patient(), was_overtaken: false }
     }
+
+    fn is_overtaken_by(&self, point: &Point) -> bool {
+        self.point.conflicts_with(point) || self.thread.watch.operation.borrow().is_disturbed_by(point)
+    }
 }
 
 /// Threads continue in the order of their standings, and then of their ranks.
@@ -81,19 +87,24 @@ enum Standing {
 
 impl Suspensions {
     pub(crate) fn new(draws: Counter) -> Self {
-        let (threads, is_any_due, picks) = Default::default();
-        let odds = Cell::new(Odds::new(draws, super::are_on()));
-        Self { odds, threads, phase: Cell::new(Phase::Idle), is_any_due, picks }
+        let (tasks, threads, is_any_due, picks) = Default::default();
+        let odds = Cell::new(Odds::new(draws, super::are_on(), runtime::with(|w| w.seeks_overlap())));
+        Self { odds, tasks, threads, phase: Cell::new(Phase::Idle), is_any_due, picks }
     }
 
     /// Draws again how often threads are suspended, and where.
     pub(crate) fn redraw(&self, salt: u64) {
-        self.odds.update(|odds| odds.redrawn(salt, super::are_on()));
+        self.odds.update(|odds| odds.redrawn(salt, super::are_on(), runtime::with(|w| w.seeks_overlap())));
     }
 
-    /// Lets the draws differ if the run has branched.
-    pub(super) fn follow_branch(&self) {
-        self.odds.update(|odds| odds.salted(runtime::with(|w| w.sites.salt)));
+    /// Lets the draws differ if the run has branched, or if tokio has started its workers. A shrunk run that lists no
+    /// suspension in a task may list others, so it is never confined to tasks.
+    pub(super) fn update_odds(&self, me: &Thread) {
+        runtime::with(|w| {
+            let name = &w.processes.get(me.process.id).name;
+            let has_tasks = self.tasks.have_workers.get() && w.sites.allows_any(TASK_SUSPENSION, name);
+            self.odds.update(|odds| odds.updated(w.sites.salt, has_tasks));
+        });
     }
 
     pub(super) fn is_any_suspended(&self) -> bool {
@@ -114,9 +125,10 @@ impl Suspensions {
     /// Suspends the calling thread, unless that has no use or the run is shrunk without it. Returns whether it did.
     pub(super) fn suspend(&self, me: &'static Thread, point: Point, draws: Draws) -> bool {
         let hit = Fired::hit_of_suspension(me.number, draws.name());
-        let is_allowed = self.can_suspend(me) && runtime::with(|w| w.allows_suspension(me.process.id, hit));
+        let site = if self.odds.get().are_confined() { TASK_SUSPENSION } else { SUSPENSION };
+        let is_allowed = self.can_suspend(me) && runtime::with(|w| w.allows_suspension(site, me.process.id, hit));
         if is_allowed {
-            let standing = match (self.odds.get().aims, self.contest(&point)) {
+            let standing = match (self.odds.get().aims(), self.contest(&point)) {
                 (true, true) => Standing::Contested,
                 (true, false) if me.watch.has_started_thread.get() => Standing::Starting,
                 _ => Standing::Uncontested,
@@ -145,11 +157,12 @@ impl Suspensions {
 
     /// Notes that a running thread makes an access.
     pub(super) fn note_access(&self, me: &Thread, point: &Point, draws: Draws) {
-        if !self.is_any_suspended() || !self.contest(point) {
+        if !self.is_any_suspended() {
             return;
         }
+        self.contest(point);
         let mut threads = self.threads.borrow_mut();
-        let mut conflicting = threads.iter_mut().filter(|other| other.point.conflicts_with(point));
+        let mut conflicting = threads.iter_mut().filter(|other| other.is_overtaken_by(point));
         if let Some(other) = conflicting.find(|other| !other.was_overtaken) {
             other.was_overtaken = true;
             conflicting.for_each(|other| other.was_overtaken = true);
@@ -167,7 +180,7 @@ impl Suspensions {
         let mut is_contested = false;
         for other in self.threads.borrow_mut().iter_mut().filter(|other| other.point.conflicts_with(point)) {
             is_contested = true;
-            if matches!(other.standing, Standing::Starting | Standing::Uncontested) && self.odds.get().aims {
+            if matches!(other.standing, Standing::Starting | Standing::Uncontested) && self.odds.get().aims() {
                 other.standing = Standing::Contested;
             }
         }

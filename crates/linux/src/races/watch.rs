@@ -7,6 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::hint::black_box;
 
+use super::tasks::TaskOperation;
 use super::{Action, Point, on_atomic};
 use crate::stalls;
 use crate::thread::Thread;
@@ -51,9 +52,10 @@ pub(crate) struct Watch {
     pub(super) is_passive: Cell<bool>,
     passive_points: Cell<u32>,
     /// Whether the thread has started another one.
-    pub(crate) has_started_thread: Cell<bool>,
+    pub(super) has_started_thread: Cell<bool>,
     /// Whether the thread stops at its next call, because its process has ended.
     pub(super) is_ending: Cell<bool>,
+    pub(super) operation: RefCell<TaskOperation>,
     /// Number of watched visits, by place.
     visits: RefCell<VecMap<u64, u64>>,
 }
@@ -64,12 +66,16 @@ impl Watch {
     /// A place is an instruction and a depth of the stack. The depth tells the callers of a function apart, which matters
     /// most in unoptimised code: there, all locks share one instruction.
     pub(super) fn count_visit(&self, point: &Point) -> (u64, u64) {
-        let depth = Some(self.first_frame.get().wrapping_sub(point.stack)).filter(|depth| *depth < DEPTH_MAX);
-        let place = (depth.unwrap_or(0) as u64) << 32 | u64::from(point.instruction);
+        let place = (self.depth_of(point).unwrap_or(0) as u64) << 32 | u64::from(point.instruction);
         let mut all = self.visits.borrow_mut();
         let visits = all.get_or_insert(place, 0);
         *visits += 1;
         (place, *visits)
+    }
+
+    /// Returns the depth of the stack at a point, unless that is on another stack.
+    pub(super) fn depth_of(&self, point: &Point) -> Option<usize> {
+        Some(self.first_frame.get().wrapping_sub(point.stack)).filter(|depth| *depth < DEPTH_MAX)
     }
 
     /// Returns whether an address is in a frame of this thread. `stack` is in the innermost one.
@@ -167,9 +173,10 @@ fn may_watch(me: &Thread) {
     let is_sampled = scale_draw(draw, number.min(FULL_STRETCHES * RAREST_STRETCHES)) < FULL_STRETCHES;
     if (is_sampled || suspensions.is_any_suspended()) && (can_stall || is_worthwhile(me)) {
         watch.budget.set(BUDGET << draw.trailing_zeros().min(DOUBLINGS_MAX));
-        suspensions.follow_branch();
+        suspensions.update_odds(me);
         watch.renewals.set(0);
         watch.ignored.set(0);
+        watch.operation.borrow_mut().end();
         watch.is_passive.set(false);
         atomics::set_watcher(Some(on_atomic));
     }

@@ -156,7 +156,7 @@ impl Thread {
         let thread = Self::new(process, entry);
         thread.begin(attributes)?;
         process.add(&thread);
-        me().inspect(|parent| parent.watch.has_started_thread.set(true));
+        me().inspect(|parent| races::note_start(parent, &thread));
         spawn_in(runtime::current(), process.id, "thread", None, Box::pin(turn::Turn::new(Rc::clone(&thread))));
         Ok(thread)
     }

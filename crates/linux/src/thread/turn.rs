@@ -5,7 +5,7 @@ use std::future::Future;
 use std::panic::resume_unwind;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use super::pthread::run_main;
 use super::{State, Thread};
@@ -15,15 +15,28 @@ use crate::remote::Remote;
 use tumult_base::{Error, Kind};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime::{self, waiter};
+use tumult_runtime::time::{Sleep, SleepInternals as _};
 
 /// The future of a hosted thread. If it is dropped before the thread has ended, the thread never runs again.
 pub(super) struct Turn {
     thread: Rc<Thread>,
+    /// Set while the thread waits for a late wake-up of its machine.
+    delay: Option<Sleep>,
 }
 
 impl Turn {
     pub(super) fn new(thread: Rc<Thread>) -> Self {
-        Self { thread }
+        Self { thread, delay: None }
+    }
+
+    /// Waits until the thread's machine has woken up.
+    #[inline]
+    fn poll_wake_up(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let thread = &self.thread;
+        let late =
+            runtime::with(|w| w.net.overlap.as_mut()?.late_wake_up(thread.process.id, thread.task(), w.core.now));
+        self.delay = late.map(Sleep::at);
+        self.delay.as_mut().map_or(Poll::Ready(()), |delay| Pin::new(delay).poll(cx))
     }
 }
 
@@ -43,7 +56,7 @@ impl Drop for Turn {
 impl Future for Turn {
     type Output = ();
 
-    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let thread = &self.thread;
         if thread.task.get().is_none() {
             let Waiter::Task(task) = waiter(cx.waker()) else { unreachable!("the executor polls with its own wakers") };
@@ -52,6 +65,8 @@ impl Future for Turn {
         if thread.process.defer_if_excluded(thread.number, || waiter(cx.waker())) {
             return Poll::Pending;
         }
+        ready!(self.poll_wake_up(cx));
+        let thread = &self.thread;
         busy::begin_turn(thread);
         match thread.resume() {
             State::Leaving => {

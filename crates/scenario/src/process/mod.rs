@@ -24,7 +24,7 @@ pub use ordinary::{OrdinaryFault, OrdinaryMachine};
 pub use program::tokio_sharing;
 pub use program::{Program, program, program_sharing};
 #[cfg(feature = "tokio")]
-pub use program::{tokio, tokio_once};
+pub use program::{tokio, tokio_multi_thread, tokio_once};
 pub(crate) use readiness::Readiness;
 
 pub use crate::linux::Preempting;

@@ -11,7 +11,8 @@ use std::time::Duration;
 use super::{FileSource, InitialFile, ProcessFunction, Readiness, error_of};
 use crate::linux;
 use tumult_base::OrPanic as _;
-use tumult_runtime::runtime::BoxFuture;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::{BoxFuture, current};
 
 /// Runs the plain function `main` as a process. The code is unmodified: it uses the threads, sockets, files and clocks
 /// of std, or a runtime that it creates itself. The process ends when the function returns, and its other threads end
@@ -52,6 +53,7 @@ where
         executables: Vec::new(),
         readiness: None,
         shares_statics: false,
+        has_one_tokio_thread: false,
         error_of: Some(error_of),
     }
 }
@@ -71,6 +73,8 @@ pub struct Program<F> {
     executables: Vec<PathBuf>,
     readiness: Option<Box<Readiness>>,
     shares_statics: bool,
+    /// Whether a pass must say that the tasks of the program never ran in parallel.
+    has_one_tokio_thread: bool,
     error_of: Option<ErrorOf>,
 }
 
@@ -86,6 +90,7 @@ impl<F> Program<F> {
             executables: Vec::new(),
             readiness: None,
             shares_statics: true,
+            has_one_tokio_thread: false,
             error_of: None,
         }
     }
@@ -199,7 +204,7 @@ where
         linux::check().or_panic();
         #[cfg(feature = "executables")]
         tumult_executables::allow_children();
-        let Self { main, arguments, environment, shares_statics, .. } = self;
+        let Self { main, arguments, environment, shares_statics, has_one_tokio_thread, .. } = self;
         #[cfg(feature = "executables")]
         let executables = super::command::find_all(self.executables);
         assert!(
@@ -208,6 +213,9 @@ where
         );
         let body = Rc::new((linux::Main::new(main), finished));
         Rc::new(move || -> BoxFuture {
+            if has_one_tokio_thread {
+                current().with_ledger(|ledger| ledger.meet(Obligation::SingleThreads, &super::name(), 1));
+            }
             let body = Rc::clone(&body);
             #[cfg(feature = "executables")]
             let executables = executables.clone();
@@ -223,7 +231,8 @@ where
 }
 
 /// Runs an async closure on a regular tokio runtime, so the async code is unmodified. The runtime is a current-thread
-/// one with all drivers enabled. For a multi-thread runtime, create one inside [`program`].
+/// one with all drivers enabled. Its tasks never run in parallel, and tokio alone decides their order. For a service that
+/// has worker threads in production, use [`tokio_multi_thread`].
 ///
 /// The code can also await everything that the simulation offers, such as [`time::sleep`](tumult_runtime::time::sleep),
 /// [`Mailbox`](tumult_runtime::net::Mailbox) or [`Phases`](crate::experiments::Phases). A task of
@@ -252,7 +261,30 @@ where
     F: AsyncFn() -> T + 'static,
     T: Debug + 'static,
 {
-    program(move || runtime().block_on(main()))
+    Program { has_one_tokio_thread: true, ..program(move || runtime().block_on(main())) }
+}
+
+/// Runs an async closure like [`tokio()`], but on the multi-threaded runtime of `#[tokio::main]`. Its tasks run in parallel,
+/// so a search finds the races between them.
+///
+/// The runtime has one worker thread for each core of the simulated machine, four by default.
+///
+/// ```
+/// use tumult_sim::{Sim, process};
+///
+/// let mut sim = Sim::new(1);
+/// let app = sim.client("app", process::tokio_multi_thread(async || tokio::spawn(async { 7 }).await.unwrap()));
+/// assert_eq!(sim.run().output::<i32>(app), Some(&7));
+/// ```
+///
+/// Has the same requirements as [`program`].
+#[cfg(feature = "tokio")]
+pub fn tokio_multi_thread<F, T>(main: F) -> Program<impl Fn() -> T + 'static>
+where
+    F: AsyncFn() -> T + 'static,
+    T: Debug + 'static,
+{
+    program(move || start(::tokio::runtime::Builder::new_multi_thread()).block_on(main()))
 }
 
 /// Runs a future on a regular tokio runtime. Unlike the function of [`tokio()`], a future can own a value such as the
@@ -264,7 +296,7 @@ pub fn tokio_once<F>(main: F) -> Program<impl Fn() -> F::Output + 'static>
 where
     F: Future<Output: Debug> + 'static,
 {
-    program(super::once(move || runtime().block_on(main)))
+    Program { has_one_tokio_thread: true, ..program(super::once(move || runtime().block_on(main))) }
 }
 
 /// Runs a plain function like [`program`], with the statics of the test.
@@ -275,11 +307,15 @@ pub const fn program_sharing<F>(main: F) -> Program<F> {
 /// Runs an async closure like [`tokio()`], with the statics of the test.
 #[cfg(feature = "tokio")]
 pub fn tokio_sharing<F: AsyncFn() -> T + 'static, T: 'static>(main: F) -> Program<impl Fn() -> T + 'static> {
-    Program::sharing(move || runtime().block_on(main()))
+    Program { has_one_tokio_thread: true, ..Program::sharing(move || runtime().block_on(main())) }
 }
 
 #[cfg(feature = "tokio")]
 fn runtime() -> ::tokio::runtime::Runtime {
-    let runtime = ::tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.expect("failed to create a tokio runtime for the process")
+    start(::tokio::runtime::Builder::new_current_thread())
+}
+
+#[cfg(feature = "tokio")]
+fn start(mut builder: ::tokio::runtime::Builder) -> ::tokio::runtime::Runtime {
+    builder.enable_all().build().expect("failed to create a tokio runtime for the process")
 }

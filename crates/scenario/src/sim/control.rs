@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Report, Sim};
-use tumult_base::{SUSPENSION, Time, VariedChoices as _};
+use tumult_base::{Fired, Time, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_runtime::task::{Stop, Until, deadlock, table};
 
@@ -52,7 +52,7 @@ impl Sim {
         }
         self.declared_first = self.run.world.borrow().processes.len();
         let mut hits = self.config.choices.allowed_hits().into_iter().flatten();
-        self.run.world.borrow_mut().sites.repeats_suspension = hits.any(|hit| hit.site == SUSPENSION);
+        self.run.world.borrow_mut().sites.repeats_suspension = hits.any(Fired::is_suspension);
         let chosen = self.run.world.borrow_mut().choose(&self.config.choices_of_start_up());
         if let Err(name) = chosen {
             return self.refuse_unknown_process(&name);
@@ -61,11 +61,19 @@ impl Sim {
         if !self.start_processes() {
             return;
         }
+        self.draw_overlap();
         self.arm_faults();
         if self.config.search.features {
             self.liveness.states.note_values(&self.run);
         }
         self.boundary();
+    }
+
+    /// Decides whether work overlaps, once the start-up is over. Runs of models alone keep their traces.
+    pub(super) fn draw_overlap(&self) {
+        if self.started && self.has_programs {
+            self.run.world.borrow_mut().draw_overlap();
+        }
     }
 
     /// Fails the run, because its choices contain this name.

@@ -141,6 +141,8 @@ pub struct Sim {
     results: stepwise::ExperimentResults,
     started: bool,
     finished: bool,
+    /// Whether an unmodified program or an executable is declared.
+    has_programs: bool,
     isolation: isolation::IsolationState,
     /// The workloads drawn so far.
     workloads: Vec<workload::DrawnWorkload>,
@@ -219,6 +221,7 @@ impl Sim {
             results: stepwise::ExperimentResults::default(),
             started: false,
             finished: false,
+            has_programs: false,
             isolation: isolation::IsolationState::default(),
             workloads: vec![],
             samplings: vec![],
@@ -278,7 +281,9 @@ impl Sim {
         self.declare_readiness(id, function.readiness());
         if function.is_hosted() {
             self.apply_slow_threads(id);
+            self.has_programs = true;
         }
+        self.draw_overlap();
         let factory = self.factory(id, function, error_of);
         self.add(id, factory);
         id

@@ -66,6 +66,7 @@ impl Sim {
             initial_files: _,
             started: _,
             finished: _,
+            has_programs: _,
             isolation: _,
             workloads: _,
             symmetric: _,

@@ -4,8 +4,7 @@ use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use crate::search::starts::{after_start_up, seed_of_run};
 use tumult_base::{
-    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed, Variation,
-    VariedChoices as _,
+    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, Seed, Variation, VariedChoices as _,
 };
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
@@ -227,7 +226,7 @@ fn drawn(choices: &Choices, tests: &[String]) -> Vec<String> {
     say("latencies", choices.latency, "the median");
     say("order of tasks", choices.schedule, "the order in which they were woken");
     let (suspensions, others): (Vec<_>, Vec<_>) =
-        choices.allowed_hits().into_iter().flatten().partition(|hit| hit.site == SUSPENSION);
+        choices.allowed_hits().into_iter().flatten().partition(|hit| hit.is_suspension());
     // A long list is not shrunk, and would push the cause off the first screen.
     let wakeups = others.iter().filter(|hit| hit.site == EARLY_WAKE).count();
     let is_listed = |hit: &&Fired| match Variation::of(hit) {

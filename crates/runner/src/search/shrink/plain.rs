@@ -2,7 +2,7 @@
 
 use super::Shrinker;
 use super::ddmin::ddmin;
-use tumult_base::{Choices, Drawn, MessageName, SUSPENSION, Step, Time, collections::HashMap};
+use tumult_base::{Choices, Drawn, MessageName, Step, Time, VariedChoices as _, collections::HashMap};
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_runtime::net::DropReason;
 
@@ -10,6 +10,8 @@ use tumult_runtime::net::DropReason;
 const STEPS: usize = 400;
 /// The time range in which values are drawn is found to this fraction of the run.
 const PARTS: u64 = 64;
+/// A list of needed hits up to this length is shrunk a second time.
+const RECHECKED_HITS_MAX: usize = 32;
 
 impl Shrinker<'_> {
     /// Shrinks the generated workloads by the rules of their strategies.
@@ -81,7 +83,7 @@ impl Shrinker<'_> {
         let (fired, as_found) = (outcome.fired.clone(), self.best.choices.buggify.clone());
         if self.change(|c| c.choices.buggify = Some(fired.clone())) {
             // A run has many suspensions of threads, and most failures need none of them.
-            let others: Vec<_> = fired.iter().filter(|hit| hit.site != SUSPENSION).cloned().collect();
+            let others: Vec<_> = fired.iter().filter(|hit| !hit.is_suspension()).cloned().collect();
             let needed = if self.change(|c| c.choices.buggify = Some(others.clone())) { others } else { fired };
             self.fewest(needed, |choices, left| choices.buggify = Some(left));
             let left = self.best.choices.buggify.as_ref().map_or(0, Vec::len);
@@ -91,6 +93,10 @@ impl Shrinker<'_> {
         }
         self.narrow(end, |choices, drawn| choices.latency = drawn);
         self.narrow(end, |choices, drawn| choices.schedule = drawn);
+        // Some hits have only shifted the random decisions, and equal latencies let work overlap by themselves.
+        if let Some(hits) = self.best.choices.allowed_hits().cloned().filter(|hits| hits.len() <= RECHECKED_HITS_MAX) {
+            self.fewest(hits, |choices, left| choices.buggify = Some(left));
+        }
         // Messages that had to be lost while latencies were random may be unnecessary now.
         if let Some(messages) = self.best.choices.messages.clone().filter(|those| !those.is_empty()) {
             self.fewest(messages, |choices, left| choices.messages = Some(left));

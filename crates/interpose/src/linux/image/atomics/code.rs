@@ -5,22 +5,24 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Take, Write as _};
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, FromRawFd as _};
+use std::os::unix::fs::FileExt as _;
 use std::sync::OnceLock;
 
 use super::super::area::map;
 use super::super::executable::{Executable, Segment, load};
 use super::super::file;
-use super::Operation;
 use super::patch::{Cache, Patch};
 use super::scan::{ACCESSORS, Program, Window};
 use super::stubs::{self, Stubs};
+use super::{Operation, roles};
 use crate::Assumption;
 use crate::fork::page_size;
 
 /// The version and the encodings with which linkers write the index of the unwind tables.
 const INDEX_FORMAT: i32 = i32::from_le_bytes([1, 0x1b, 0x03, 0x3b]);
 
-/// The file, which has the code and then the stubs; `None` if this process cannot have one.
+/// The file; `None` if this process cannot have one. It has the code, the stubs, the table of [`roles`], and the number of
+/// entries in that table.
 static FILE: OnceLock<Option<File>> = OnceLock::new();
 
 /// The changed code, with its addresses in the original.
@@ -32,6 +34,7 @@ pub(in super::super) struct Code {
     pub(in super::super) stubs: Range<usize>,
     /// Whether the pages also contain the headers, by which backtraces find the file of the program.
     has_headers: bool,
+    pub(super) roles: &'static [u64],
 }
 
 impl Code {
@@ -39,8 +42,9 @@ impl Code {
     pub(in super::super) fn of(executable: &Executable) -> Option<Self> {
         let (file, segment) = (file(executable)?, segment(executable));
         let (pages, start) = (segment.pages.clone(), executable.pages.start);
-        let room = file.metadata().ok()?.len() as usize - pages.len();
-        Some(Self { file, pages, stubs: start - room..start, has_headers: segment.offset == 0 })
+        let (end_of_stubs, roles) = map_roles(file)?;
+        let room = end_of_stubs - pages.len();
+        Some(Self { file, pages, stubs: start - room..start, has_headers: segment.offset == 0, roles })
     }
 
     /// Replaces the code of the image with this distance, whose slot the caller owns.
@@ -66,6 +70,17 @@ impl Code {
         map(self.pages.start + distance, self.pages.len(), EXECUTABLE, libc::MAP_PRIVATE | libc::MAP_FIXED, from)
             .map(drop)
     }
+}
+
+/// Maps the table of roles. Returns its offset in the file, and its entries.
+fn map_roles(file: &File) -> Option<(usize, &'static [u64])> {
+    let (end, mut count) = (file.metadata().ok()?.len() as usize, [0; size_of::<u64>()]);
+    file.read_exact_at(&mut count, (end - size_of::<u64>()) as u64).ok()?;
+    let count = usize::from_ne_bytes(count);
+    let offset = end - (count + 1) * size_of::<u64>();
+    let at = map(0, end - offset, libc::PROT_READ, libc::MAP_PRIVATE, Some((file.as_raw_fd(), offset as i64))).ok()?;
+    // SAFETY: the mapping has these entries, and is never changed or removed.
+    Some((offset, unsafe { std::slice::from_raw_parts(at as *const u64, count) }))
 }
 
 const EXECUTABLE: i32 = libc::PROT_READ | libc::PROT_EXEC;
@@ -158,6 +173,7 @@ pub(super) struct Parts {
     pub(super) code: Vec<u8>,
     pub(super) functions: Vec<Range<usize>>,
     accessors: Vec<(usize, Operation)>,
+    roles: Vec<u64>,
 }
 
 impl Parts {
@@ -178,10 +194,10 @@ impl Parts {
         accessors.sort_unstable_by_key(|(at, _)| *at);
         let functions =
             functions(executable.frames, pages).ok_or_else(|| io::Error::other("the program has no unwind tables"))?;
-        Ok(Self { code, functions, accessors })
+        Ok(Self { code, functions, accessors, roles: roles::read_table(executable.base)? })
     }
 
-    /// Returns the jumps that replace the windows, and the stubs, which follow the code in its file.
+    /// Returns the jumps that replace the windows, and all that follows the code in its file.
     pub(super) fn into_patch(mut self, executable: &Executable) -> Patch {
         let (windows, _) = self.windows(executable);
         let room = (stubs::room(&windows) + 1).next_multiple_of(page_size());
@@ -199,6 +215,9 @@ impl Parts {
         }
         assert!(stubs.bytes.len() <= room, "the stubs exceed their room");
         stubs.bytes.resize(room, 0);
+        for word in self.roles.iter().chain([&(self.roles.len() as u64)]) {
+            stubs.bytes.extend_from_slice(&word.to_ne_bytes());
+        }
         patch.add(self.code.len(), &stubs.bytes);
         patch
     }
@@ -215,7 +234,7 @@ impl Parts {
             // SAFETY: the segments of the original stay mapped.
             executable.segments.iter().any(has_it).then(|| unsafe { number(at) })
         };
-        let Self { code, functions, accessors } = self;
+        let Self { code, functions, accessors, .. } = self;
         Program { code, functions, accessors, pointers: &pointers, constant: &constant }.windows()
     }
 }

@@ -9,6 +9,7 @@
 //!
 //! - `decode`: instructions; `scan`: the operations, and the instructions around them that make room for the jump
 //! - `stubs`: the machine code of the stubs; `patch`: all changes, and their cache; `code`: the changed copy of the code
+//! - `roles`: whether an operation belongs to a task or to its runtime
 
 #[cfg(target_arch = "x86_64")]
 mod code;
@@ -17,6 +18,7 @@ mod code;
 mod decode;
 #[cfg(target_arch = "x86_64")]
 mod patch;
+mod roles;
 #[cfg(target_arch = "x86_64")]
 mod scan;
 #[cfg(target_arch = "x86_64")]
@@ -34,6 +36,7 @@ pub use code::{adopt_code, code_descriptor, omit_stubs};
 pub(super) use elsewhere::Code;
 #[cfg(not(target_arch = "x86_64"))]
 pub use elsewhere::{adopt_code, code_descriptor};
+pub use roles::{Caller, is_called_for_workers};
 #[cfg(target_arch = "x86_64")]
 pub use scan::operations_of;
 
@@ -115,6 +118,7 @@ mod elsewhere {
     #[derive(Debug)]
     pub(in super::super) struct Code {
         pub(in super::super) stubs: Range<usize>,
+        pub(super) roles: &'static [u64],
         never: Infallible,
     }
 
