@@ -132,8 +132,7 @@ impl Locator {
     /// Returns what a task of an async runtime waits for, from the stack at the begin of the wait, and the frames of the
     /// program in this task, innermost first. `None` if the task belongs to a library.
     pub fn task(&self, frames: &[StackFrame]) -> Option<(String, Vec<String>)> {
-        // The caller of the runtime is no part of the task.
-        let frames = frames.split(|frame| frame.function.contains("block_on")).next()?;
+        let frames = within_task(frames);
         let program = frames.iter().position(|frame| self.is_user_code(frame))?;
         let reason = awaited(&frames[..program]).unwrap_or_else(|| "a call of its waker".to_owned());
         let code = self.code_at(&frames[program]).map_or_else(String::new, |code| format!(" in `{code}`"));
@@ -180,15 +179,21 @@ impl Locator {
         within_run.find(|frame| self.is_user_code(frame))
     }
 
-    /// For the stack of a switch of threads, returns the innermost frame of user code or of a package: a race is in the
-    /// code that makes the access.
-    fn racing_frame<'a>(&self, frames: &'a [StackFrame]) -> Option<&'a StackFrame> {
+    /// For the stack of a switch of threads, returns the user's line, and that of a package which makes the access for it.
+    /// The race can be in either.
+    fn racing_lines(&self, frames: &[StackFrame]) -> Option<String> {
         // Optimised code with line tables has no paths in its names, and code without debug information has no files.
         let (function, file) = SWITCHES;
         let is_switch = |frame: &StackFrame| {
             frame.function.starts_with(function) || frame.file.ends_with(file) && self.is_simulator(frame)
         };
-        frames[frames.iter().rposition(is_switch)? + 1..].iter().find(|frame| self.is_program(frame))
+        let frames = within_task(&frames[frames.iter().rposition(is_switch)? + 1..]);
+        let user = frames.iter().position(|frame| self.is_user_code(frame));
+        // Like those of std, the locks and channels of tokio count as single operations of their caller.
+        let is_lock = |frame: &StackFrame| frame.file.contains("/tokio-1.") && frame.file.contains("/src/sync/");
+        let called = user.map_or(Some(frames), |user| frames[..user].rsplit(is_lock).next())?;
+        let lines = [user.map(|user| &frames[user]), called.iter().find(|frame| self.is_program(frame))];
+        Some(lines.into_iter().flatten().map(|frame| self.location(frame)).collect::<Vec<_>>().join(", in "))
     }
 
     /// Returns whether a frame belongs to the user or to a package, but not to the simulator.
@@ -277,8 +282,8 @@ impl Locate for Locator {
         let location = |stack: &Stack| match stack {
             Stack::Own(trace) => {
                 let frames = stack_frames(trace);
-                let frame = self.racing_frame(&frames).or_else(|| self.innermost_user_frame(&frames));
-                frame.map_or_else(String::new, |frame| self.location(frame))
+                let user = || Some(self.location(self.innermost_user_frame(&frames)?));
+                self.racing_lines(&frames).or_else(user).unwrap_or_default()
             }
             Stack::Foreign(stack) => stack.place(self),
         };
@@ -308,6 +313,11 @@ const CRATES: [&str; 9] =
 /// The packages whose code runs in processes: the clients of experiment files and of ready workloads, and the marks. Their
 /// folders have these full names, so that relative paths tell them from those of a user's packages.
 const OWN_CLIENTS: [&str; 3] = ["tumult-simulator", "tumult-servers", "tumult-marks"];
+
+/// Omits the caller of an async runtime, which is no part of its tasks.
+fn within_task(frames: &[StackFrame]) -> &[StackFrame] {
+    frames.split(|frame| frame.function.contains("block_on")).next().unwrap_or_default()
+}
 
 /// Returns a line of source code, with the lines before it if it continues a chain of calls.
 fn expression(text: &str, line: usize) -> Option<String> {
@@ -366,16 +376,18 @@ mod tests {
     }
 
     #[test]
-    fn race_is_located_in_the_package_with_both_forms_of_names() {
+    fn race_is_located_for_the_user_and_the_package_with_both_forms_of_names() {
         let file = format!("{FOLDER}/src/races/mod.rs").replace("runtime/src", "linux/src");
         let package = "/home/u/.cargo/registry/src/index/flume-1/src/lib.rs";
+        let lock = "/home/u/.cargo/registry/src/index/tokio-1.0.0/src/sync/mutex.rs";
+        let both = Some("src/main.rs:1, in flume-1/src/lib.rs:1");
         let racing = |function, file| {
-            let frames = [(function, file), ("send", package), ("main", "src/main.rs")];
+            let frames = [(function, file), ("lock", lock), ("send", package), ("main", "src/main.rs")];
             let frames = frames.map(|(function, file)| StackFrame::new(function, file, 1));
-            locator("/w", Path::new("/w")).racing_frame(&frames).map(|frame| frame.function.clone())
+            locator("/w", Path::new("/w")).racing_lines(&frames)
         };
-        assert_eq!(racing("tumult_linux::races::reach", "").as_deref(), Some("send"));
-        assert_eq!(racing("reach", &file).as_deref(), Some("send"));
+        assert_eq!(racing("tumult_linux::races::reach", "").as_deref(), both);
+        assert_eq!(racing("reach", &file).as_deref(), both);
         assert_eq!(racing("reach", "src/races/mod.rs"), None, "a file of the user");
     }
 
