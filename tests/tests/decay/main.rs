@@ -41,3 +41,13 @@ fn pins_catch_nine_of_ten_edits_that_keep_the_bug_and_pass_after_the_fix() {
     }
     assert!(missed.len() <= 5, "{missed:#?}");
 }
+
+/// Version 0.1.4 wrote these pins. They are never written again.
+#[test]
+fn pins_of_an_earlier_release_still_catch_their_bugs() {
+    let pins = ("TUMULT_REGRESSIONS", concat!(env!("CARGO_MANIFEST_DIR"), "/golden/stored/pins-0.1.4"));
+    for (test, _) in [coordination::BUGS, crashes::BUGS, network::BUGS, workloads::BUGS].concat() {
+        let (passed, text) = child::run(test, &[("TUMULT_EXPLAIN", "off"), pins]);
+        assert!(!passed && text.contains(", pinned in "), "{test}");
+    }
+}
