@@ -1,5 +1,10 @@
-//! A benchmark of schedulers: small programs with a race, each with a repaired twin. `README.md` has the method and the
+//! A benchmark of schedulers: small programs and services with a race, each with a repaired twin. `README.md` has the method and the
 //! figures.
+
+mod screen;
+pub mod service;
+
+pub use screen::shows_racing_lines;
 
 use std::time::Duration;
 
@@ -9,18 +14,23 @@ use tumult_sim::search::{Check, Found, Isolation, Search};
 /// The name of a program, and its main function, whose argument selects the repaired twin.
 pub type Program = (&'static str, fn(bool));
 
-/// The programs with the threads and locks of std.
+/// The programs and handlers with the threads, tasks and locks of std and tokio.
 #[path = "."]
 pub mod with_std {
+    use ::tokio;
     use std::{sync, thread};
+    pub mod handlers;
     pub mod programs;
 }
 
-/// The same programs with those of shuttle.
+/// The same with those of shuttle.
 #[cfg(feature = "shuttle")]
 #[path = "."]
 pub mod with_shuttle {
     use shuttle::{sync, thread};
+    use shuttle_tokio as tokio;
+    #[allow(clippy::duplicate_mod, reason = "both tools must run the same source")]
+    pub mod handlers;
     #[expect(clippy::duplicate_mod, reason = "both tools must run the same source")]
     pub mod programs;
 }
