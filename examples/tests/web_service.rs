@@ -44,7 +44,7 @@ async fn request_squares() -> Vec<String> {
 
 #[tumult_sim::test(seeds = 20)]
 fn client_gets_every_answer_although_the_server_restarts(sim: &mut Sim) {
-    let server = sim.process("server", process::tokio(serve));
+    let server = sim.process("server", process::tokio_multi_thread(serve));
     let client = sim.client("client", process::tokio(request_squares));
     sim.link(client, server).loss(0.01);
     sim.fault(Fault::kill(server).at(Duration::from_millis(250)).lasting(Duration::from_secs(2)));

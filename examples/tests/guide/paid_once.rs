@@ -11,7 +11,7 @@ fn order_is_paid_once(sim: &mut Sim) {
         let payments = payments::pay(7).await.expect("the bank answers");
         assert!(payments == 1, "the order was paid more than once");
     };
-    let bank = sim.process("bank", process::tokio(payments::bank));
+    let bank = sim.process("bank", process::tokio_multi_thread(payments::bank));
     let shop = sim.client("shop", process::tokio(buy));
     sim.link(shop, bank).loss(0.05);
     sim.run();
