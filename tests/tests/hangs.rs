@@ -162,6 +162,89 @@ fn planted_lost_reply(sim: &mut Sim) {
     sim.run();
 }
 
+/// Has room for the waker of only one task.
+#[derive(Clone, Default)]
+struct Slot(Arc<Mutex<Option<Waker>>>);
+
+impl Slot {
+    async fn store(self, result: Poll<()>) {
+        poll_fn(|cx| {
+            *self.0.lock().unwrap() = Some(cx.waker().clone());
+            result
+        })
+        .await;
+    }
+
+    async fn clear_soon(self) {
+        tokio::time::sleep(BETWEEN).await;
+        self.0.lock().unwrap().take();
+    }
+}
+
+#[tumult_sim::test(seeds = 1)]
+#[ignore = "planted: another test runs it in a separate process"]
+fn planted_lost_wakers(sim: &mut Sim) {
+    let in_main = async || {
+        let slot = Slot::default();
+        tokio::spawn(slot.clone().clear_soon());
+        slot.store(Poll::Pending).await;
+    };
+    let in_tasks = async || {
+        let slot = Slot::default();
+        tokio::spawn(slot.clone().store(Poll::Pending));
+        tokio::spawn(async {
+            tokio::time::sleep(3 * BETWEEN).await;
+            poll_fn(|_| Poll::<()>::Pending).await;
+        });
+        slot.clear_soon().await;
+        keeps_sender().await;
+    };
+    sim.client("client", process::tokio(keeps_sender));
+    sim.process("single", process::tokio(in_main));
+    sim.process("multi", process::program(move || Runtime::new().unwrap().block_on(in_main())));
+    sim.process("spawner", process::tokio(in_tasks));
+    sim.run();
+}
+
+/// A combinator with a waker of its own, like `FuturesUnordered`.
+struct Forwarder(Waker);
+
+impl std::task::Wake for Forwarder {
+    fn wake(self: Arc<Self>) {
+        self.0.wake_by_ref();
+    }
+}
+
+#[tumult_sim::test(seeds = 1)]
+#[ignore = "planted: another test runs it in a separate process"]
+fn planted_hang_after_harmless_drops(sim: &mut Sim) {
+    let main = async || {
+        let slot = Slot::default();
+        for result in [Poll::Ready(()), Poll::Pending] {
+            let task = tokio::spawn(slot.clone().store(result));
+            slot.clone().clear_soon().await;
+            task.abort();
+        }
+        tokio::task::JoinSet::new().spawn(keeps_sender());
+        tokio::spawn(slot.clone().store(Poll::Ready(())));
+        let mut inner = None;
+        poll_fn(|cx| {
+            inner = Some(black_box(&Waker::from(Arc::new(Forwarder(cx.waker().clone())))).clone());
+            Poll::<()>::Pending
+        })
+        .await;
+    };
+    let leaves_runtime = || {
+        let (runtime, slot) = (Runtime::new().unwrap(), Slot::default());
+        runtime.block_on(slot.clone().store(Poll::Ready(())));
+        runtime.spawn(slot.clear_soon());
+        runtime.block_on(std::future::pending::<()>());
+    };
+    sim.client("app", process::tokio(main));
+    sim.process("idle", process::program(leaves_runtime));
+    sim.run();
+}
+
 /// Counts for centuries. Unlike a wait, the loop would end by itself.
 fn count() {
     let mut n = 0_u64;
@@ -229,6 +312,33 @@ fn lost_wakes_are_reported_with_the_lines_that_wait() {
     assert_waits(&report, "app", "tokio::sync::notify::Notified", "notify.notified().await;");
     assert_waits(&report, "app", "tokio::sync::oneshot::Receiver", "answer.await.unwrap();");
     assert_waits(&report, "app", "a call of its waker", "*stored.lock().unwrap() = Some(cx.waker().clone());");
+}
+
+#[test]
+fn tasks_without_a_waker_come_first_with_the_line_that_dropped_it() {
+    let report = report("planted_lost_wakers");
+    let rows: Vec<&str> = report.lines().filter(|line| line.contains(" waits for ")).collect();
+    assert!(rows[..4].iter().all(|row| row.contains("stuck task")) && rows[4].contains("client"), "{report}");
+    assert_eq!(report.matches("nothing can wake it: its last waker was dropped at 0.00").count(), 3, "{report}");
+    assert_eq!(report.matches(&place("self.0.lock().unwrap().take();")).count(), 3, "{report}");
+    assert!(rows[3].contains("a future that keeps no waker") && rows[3].contains("sleep(3 * BETWEEN)"), "{report}");
+}
+
+#[test]
+fn ended_tasks_and_inner_wakers_are_not_listed() {
+    let report = report("planted_hang_after_harmless_drops");
+    let tasks: Vec<&str> = report.lines().filter(|line| line.contains(" task  ")).collect();
+    assert!(matches!(tasks[..], [only] if only.contains("Forwarder") && !only.contains("stuck")), "{report}");
+    let mut frames = report.lines().skip_while(|line| *line != tasks[0]).skip(1).take_while(|it| !it.contains("idle"));
+    assert!(!frames.any(|line| line.contains("and 1 more")), "{report}");
+}
+
+#[test]
+fn unknown_layout_of_tasks_hides_only_spawned_tasks_without_a_waker() {
+    let (_, said) =
+        child::run("planted_lost_wakers", &[("TUMULT_EXPLAIN", "off"), ("TUMULT_TEST_BROKEN", "TokioTasks")]);
+    assert!(said.contains("reports omit spawned tasks without a waker"), "{said}");
+    assert_eq!(said.matches("stuck task").count(), 2, "{said}");
 }
 
 #[test]

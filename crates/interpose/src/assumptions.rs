@@ -17,6 +17,8 @@ pub enum Assumption {
     AtomicFunctions,
     /// The functions of wakers have known names.
     WakerFunctions,
+    /// A task of tokio begins with its state, which has known bits.
+    TokioTasks,
     /// std's locks have a known state, and wait in functions with known names.
     StdLocks,
     /// A parked thread waits at a futex with a known value.
@@ -72,6 +74,9 @@ impl Assumption {
                 ("this program has no known symbols for atomic loads and stores", "threads do not switch at them")
             }
             Self::WakerFunctions => ("this program has no known symbols for wakers", "reports list no async tasks"),
+            Self::TokioTasks => {
+                ("this tokio version's tasks have an unknown layout", "reports omit spawned tasks without a waker")
+            }
             Self::StdLocks => (
                 "std's locks have an unknown layout or no known symbols",
                 "reports cannot say which thread holds a lock",

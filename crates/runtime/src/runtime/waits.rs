@@ -9,6 +9,8 @@ use super::{intern, is_own_client};
 
 /// Maximum number of different waits in the list.
 const WAITS_MAX: usize = 40;
+/// The [`ThreadRow::name`] of an async task that has no waker.
+pub const STUCK_TASK: &str = "stuck task";
 
 /// One task in the report of a stall, a deadlock or a time limit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,11 +68,12 @@ pub fn describe_waits(tasks: &[TaskRow]) -> Vec<String> {
     text.lines().skip(1).map(str::to_owned).collect()
 }
 
-/// Writes each different wait once, with the number of further tasks that share it. The waits of `first`, the process that
-/// has not finished, come first.
+/// Writes each different wait once, with the number of further tasks that share it. Tasks that nothing can wake come
+/// first, and then the waits of `first`, the process that has not finished.
 pub(super) fn write_table(f: &mut dyn fmt::Write, tasks: &[TaskRow], first: Option<&str>) -> fmt::Result {
     let mut ordered: Vec<(usize, &TaskRow)> = tasks.iter().enumerate().collect();
-    ordered.sort_by_key(|(n, task)| (Some(&*task.process) != first, *n));
+    let can_wake = |task: &TaskRow| task.thread.as_ref().is_none_or(|it| it.name != STUCK_TASK);
+    ordered.sort_by_key(|(n, task)| (can_wake(task), Some(&*task.process) != first, *n));
     let (mut waits, mut omitted): (Vec<(&TaskRow, usize)>, usize) = (vec![], 0);
     for (_, task) in ordered {
         match waits.iter().position(|(known, _)| known.waits_like(task)) {

@@ -30,7 +30,7 @@ use area::Area;
 pub use file::has_symbols;
 pub use original::{original_function, original_static};
 pub use unwind::verify_panics;
-pub use wakers::observe_wakers;
+pub use wakers::{WakerCall, WakerFunction, WakerKind, observe_wakers};
 
 use tumult_base::{Error, Kind};
 

@@ -22,14 +22,58 @@ use super::file;
 use super::original::{original_function, original_static};
 use crate::Assumption;
 
-/// Receives the address of a task and whether its waker is cloned. Otherwise a clone is called or dropped.
-pub(crate) type Observer = fn(usize, bool);
+/// Receives each use of a waker, before it takes effect.
+pub(crate) type Observer = fn(WakerCall);
 
+/// One use of a waker.
+#[derive(Clone, Copy, Debug)]
+pub struct WakerCall {
+    /// The data of the waker: the address of its task.
+    pub task: usize,
+    /// The kind of that task.
+    pub kind: WakerKind,
+    /// The function that is called.
+    pub function: WakerFunction,
+}
+
+/// The functions of a waker, in the order of its table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WakerFunction {
+    /// Creates another waker.
+    Clone,
+    /// Wakes the task, and consumes the waker.
+    Wake,
+    /// Wakes the task.
+    WakeByRef,
+    /// Consumes the waker.
+    Drop,
+}
+
+/// The owner of a table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WakerKind {
+    /// A task that tokio has spawned.
+    TokioTask,
+    /// The `block_on` of tokio's single-threaded runtime, or an entry of a `JoinSet`.
+    TokioShared,
+    /// Any other `block_on` of tokio.
+    TokioParker,
+    /// Another runtime, or a combinator with wakers of its own, by the address of its `wake`.
+    Other(usize),
+}
+
+/// The modules with the functions of tokio's wakers, as both forms of mangling write them.
+const MODULES: [(&CStr, WakerKind); 3] = [
+    (c"5tokio7runtime4task5waker", WakerKind::TokioTask),
+    (c"5tokio4util4wake", WakerKind::TokioShared),
+    (c"5tokio7runtime4park", WakerKind::TokioParker),
+];
 /// Parts of the names of the functions in a table.
 const NAMES: [&CStr; 4] = [c"clone", c"wake", c"wake_by_ref", c"drop"];
-/// The positions of the functions that are replaced.
+/// The positions of the functions.
 const CLONE: usize = 0;
 const WAKE: usize = 1;
+const WAKE_BY_REF: usize = 2;
 const DROP: usize = 3;
 const WORD: usize = size_of::<usize>();
 
@@ -37,6 +81,7 @@ const WORD: usize = size_of::<usize>();
 #[derive(Debug)]
 struct Tables {
     functions: [usize; 4],
+    kind: WakerKind,
     addresses: Vec<usize>,
 }
 
@@ -92,7 +137,11 @@ impl Image {
 }
 
 fn find(executable: &Executable) -> io::Result<Vec<Tables>> {
-    let named = functions_named(executable)?;
+    let named = functions_named(executable, NAMES)?;
+    let of_modules = functions_named(executable, MODULES.map(|(module, _)| module))?;
+    let kind = |wake: usize| {
+        of_modules.iter().position(|all| all.contains(&wake)).map_or(WakerKind::Other(wake), |at| MODULES[at].1)
+    };
     let mut found: Vec<Tables> = vec![];
     for &at in executable.constant_pointers.iter().filter(|at| executable.constants.contains(&(*at + DROP * WORD))) {
         // SAFETY: the filter keeps the four words within the constants of the original, which stay mapped.
@@ -100,17 +149,17 @@ fn find(executable: &Executable) -> io::Result<Vec<Tables>> {
         if functions.iter().zip(&named).all(|(function, named)| named.contains(function)) {
             match found.binary_search_by_key(&functions, |tables| tables.functions) {
                 Ok(known) => found[known].addresses.push(at),
-                Err(new) => found.insert(new, Tables { functions, addresses: vec![at] }),
+                Err(new) => found.insert(new, Tables { functions, kind: kind(functions[WAKE]), addresses: vec![at] }),
             }
         }
     }
     Ok(found)
 }
 
-/// Returns the addresses of the functions whose names contain each of [`NAMES`].
-fn functions_named(executable: &Executable) -> io::Result<[BTreeSet<usize>; 4]> {
-    let mut found = <[BTreeSet<usize>; 4]>::default();
-    file::find_symbols(&NAMES, &mut |index, value| _ = found[index].insert(executable.base + value))?;
+/// Returns the addresses of the functions whose names contain each of the `parts`.
+fn functions_named<const N: usize>(executable: &Executable, parts: [&CStr; N]) -> io::Result<[BTreeSet<usize>; N]> {
+    let mut found = parts.map(|_| BTreeSet::new());
+    file::find_symbols(&parts, &mut |index, value| _ = found[index].insert(executable.base + value))?;
     Ok(found)
 }
 
@@ -142,7 +191,8 @@ extern "C" fn report(table: usize, function: usize, task: *const ()) -> usize {
     // Observing must add no atomic operation to the program.
     let observed =
         crate::outside(|| original_static(&OBSERVED).get()).expect("it was set before the functions were replaced");
-    (observed.observer)(task.addr(), function == CLONE);
+    let all = [WakerFunction::Clone, WakerFunction::Wake, WakerFunction::WakeByRef, WakerFunction::Drop];
+    (observed.observer)(WakerCall { task: task.addr(), kind: observed.tables[table].kind, function: all[function] });
     let here: extern "C" fn(usize, usize, *const ()) -> usize = report;
     let distance = here as usize - original_function(here).unwrap_or(here) as usize;
     observed.tables[table].functions[function] + distance
@@ -185,17 +235,18 @@ unsafe fn clone<const TABLE: usize, const FUNCTION: usize>(task: *const ()) -> R
 #[cfg(not(target_arch = "x86_64"))]
 unsafe fn end<const TABLE: usize, const FUNCTION: usize>(task: *const ()) {
     let original = report(TABLE, FUNCTION, task);
-    // SAFETY: the table's `wake` and `drop` have this type, and get the data of the waker that was used.
+    // SAFETY: the table's other functions have this type, and get the data of the waker that was used.
     unsafe { std::mem::transmute::<usize, unsafe fn(*const ())>(original)(task) }
 }
 
 /// Returns the functions that replace those of each table, with their positions. Further tables stay as they are.
-fn replacements() -> impl Iterator<Item = [(usize, usize); 3]> {
+fn replacements() -> impl Iterator<Item = [(usize, usize); 4]> {
     macro_rules! of_tables {
         ($($table:literal)*) => {
             [$([
                 (CLONE, clone::<$table, CLONE> as *const () as usize),
                 (WAKE, end::<$table, WAKE> as *const () as usize),
+                (WAKE_BY_REF, end::<$table, WAKE_BY_REF> as *const () as usize),
                 (DROP, end::<$table, DROP> as *const () as usize),
             ]),*]
         };
