@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tumult_sim::net::{TcpListener, TcpStream, rpc};
+use tumult_sim::net::{TcpListener, TcpStream, UdpSocket, rpc};
 use tumult_sim::search::{Found, Search};
 use tumult_sim::time::sleep;
 use tumult_sim::{Fault, Sim, disk};
@@ -216,5 +216,46 @@ mod unmodified {
         sim.process("server", process::program(|| Err::<u8, _>(NoCertificate)));
         sim.client("client", || sleep(MS));
         assert_eq!(sim.try_run().unwrap_err().to_string(), "server returned an error: NoCertificate");
+    }
+}
+
+#[test]
+fn each_needed_fault_is_shown_however_many_effects_follow() {
+    let found = explained("restarts", |sim| {
+        let starts = sim.observe("starts", 0);
+        let counted = starts.clone();
+        let server = sim.process("server", async move || {
+            counted.update(|starts| *starts += 1);
+            assert!(counted.get() < 8);
+            sleep(1000 * MS).await;
+        });
+        for number in 1..=9 {
+            sim.fault(Fault::kill(server).at(number * 50 * MS).lasting(10 * MS));
+        }
+        sim.client("client", || sleep(500 * MS));
+        sim.run();
+    });
+    let report = found.report().unwrap();
+    assert!(part(report, "WHY")[0].starts_with("7 faults of 9"), "{report}");
+    assert_eq!(part(report, "HOW").iter().filter(|line| line.contains("server is killed")).count(), 7, "{report}");
+}
+
+#[test]
+fn corrupted_datagram_gets_a_hint_if_the_failure_needs_it() {
+    for (expected, needs_fault) in [(b"ping", true), (b"pong", false)] {
+        let found = explained("corrupted", |sim| {
+            sim.process("sender", async || {
+                sleep(10 * MS).await;
+                UdpSocket::bind(0).await?.send_to(b"ping", "receiver:1").await
+            });
+            sim.client("receiver", async move || {
+                let (bytes, _) = UdpSocket::bind(1).await.unwrap().recv_datagram().await.unwrap();
+                assert!(bytes.starts_with(expected));
+            });
+            sim.fault(Fault::corrupt_everywhere(1.0));
+            sim.run();
+        });
+        let report = found.report().unwrap();
+        assert_eq!(report.contains("bypasses the UDP checksum"), needs_fault, "{report}");
     }
 }

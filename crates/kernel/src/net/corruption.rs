@@ -11,7 +11,7 @@ use super::overlay::{Overlays, RandomEvent};
 use super::packet::{Content, Packet};
 use super::passage::{LinkConditions, rare_draw, rare_slot, slot};
 use crate::core::Core;
-use crate::trace::Kind;
+use crate::trace::{Hint, Kind};
 
 /// A corrupted header misdirects one packet in this many to another port. The checksum detects the others.
 const MISDIRECTED_ONE_IN: u64 = 4;
@@ -49,6 +49,7 @@ pub(super) fn corrupt(
         }
         flip_bits(&mut packet.bytes, draw);
         record(core, packet, Part::Payload, &packet.bytes);
+        core.trace.hint(core.now, packet.to, Hint::CorruptedDatagram);
     }
     Ok(())
 }

@@ -57,6 +57,8 @@ pub enum Hint {
         /// The setting that provides it.
         fix: String,
     },
+    /// Bits have flipped in the payload of a datagram for the process.
+    CorruptedDatagram,
 }
 
 /// A hint with its last occurrence.
@@ -151,6 +153,12 @@ impl Entry {
                 format!("each process has its own loopback; to reach {0}, connect to \"{0}:{port}\"", name(*server)),
             ),
             Hint::Missing { what, fix } => return format!("{process} lacks {what}\n  {fix}"),
+            Hint::CorruptedDatagram => (
+                format!("a datagram for {process} had flipped bits: `corrupt` bypasses the UDP checksum"),
+                "real checksums catch most such damage, so remove the fault if you rely on them; \
+                 `sim.draw_faults(profile.weight(FaultKind::Corrupt, 0), …)` never draws it"
+                    .into(),
+            ),
             Hint::DiskLimit => (
                 format!("{process} has filled its disk"),
                 "a simulated disk holds 2 GiB unless a Rust test sets `DiskConfig::capacity`".into(),

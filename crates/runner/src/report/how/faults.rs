@@ -11,8 +11,10 @@ use tumult_kernel::trace::{Kind, RecordingInternals as _};
 use tumult_kernel::world::ProcessEvent;
 use tumult_scenario::fault::Step;
 
-/// Maximum number of lines that show the effects of faults.
+/// Maximum number of lines that show the latest effects of faults.
 const FAULT_LINES_MAX: usize = 6;
+/// Up to this many faults are all shown.
+const FAULTS_MAX: usize = 12;
 /// A kill counts as the interruption of the work on a disk if it follows a change within this time.
 const INTERRUPTS_WITHIN: Duration = Duration::from_millis(10);
 
@@ -49,7 +51,6 @@ impl RunView<'_> {
                 *count += 1;
             }
         }
-        let is_shown = |fault: u64| groups.entries().binary_search_by_key(&fault, |((of, _), _)| *of).is_ok();
         let mut effects: Vec<(usize, usize)> = groups.entries().iter().map(|(_, group)| *group).collect();
         effects.sort_unstable();
         let mut lines = VecMap::new();
@@ -67,18 +68,20 @@ impl RunView<'_> {
         for (last, more) in self.corrupted_operations(end) {
             lines.insert(last, more);
         }
-        // A fault without a visible effect gets a line of its own. The few faults of a shrunk run all matter.
+        // The few faults of a shrunk run all matter, so each gets a line: its first effect, or else its injection.
         let injections = self.recording.iter().filter(|r| r.kind == Kind::Fault && r.b == Step::Injected as u64);
-        let are_few = injections.count() <= FAULT_LINES_MAX;
+        let are_few = injections.count() <= FAULTS_MAX;
         for n in (0..=end).filter(|n| are_few || slice.has(*n)) {
             if let Some(r) = self.recording.get(n)
                 && r.kind == Kind::Fault
-                && !is_shown(r.a)
-                && let Some(injected) = self.injected(r.a)
-                && injected <= end
-                && lines.entries().len() < FAULT_LINES_MAX
+                && (are_few || lines.entries().len() < FAULT_LINES_MAX)
+                && let Some(injected) = self.step(r.a, Step::Injected).filter(|injected| *injected <= end)
             {
-                lines.insert(injected, 0);
+                // An effect of the healing, such as a clock that jumps back, does not show the fault.
+                let healed = self.step(r.a, Step::Healed).unwrap_or(usize::MAX);
+                let own = groups.entries().iter().filter(|((fault, _), (first, _))| *fault == r.a && *first < healed);
+                let (first, count) = own.map(|(_, group)| *group).min().unwrap_or((injected, 1));
+                lines.get_or_insert(first, count - 1);
             }
         }
         lines
@@ -137,18 +140,21 @@ impl RunView<'_> {
         })
     }
 
-    /// Returns the event at which a fault was injected.
-    fn injected(&self, fault: u64) -> Option<usize> {
+    /// Returns the event at which a fault has taken this step.
+    fn step(&self, fault: u64, step: Step) -> Option<usize> {
         let is = |n: &usize| {
             let r = self.recording.get(*n);
-            r.is_some_and(|r| r.kind == Kind::Fault && r.a == fault && r.b == Step::Injected as u64)
+            r.is_some_and(|r| r.kind == Kind::Fault && r.a == fault && r.b == step as u64)
         };
         (0..self.recording.len()).find(is)
     }
 
     /// Returns the ID of a fault.
     pub(super) fn fault_name(&self, fault: u64) -> String {
-        let text = self.injected(fault).and_then(|n| self.recording.get(n)).map(|r| String::from_utf8_lossy(r.bytes));
+        let text = self
+            .step(fault, Step::Injected)
+            .and_then(|n| self.recording.get(n))
+            .map(|r| String::from_utf8_lossy(r.bytes));
         let id = text.as_ref().and_then(|text| text.split_whitespace().next());
         id.map_or_else(|| format!("fault {}", fault + 1), str::to_owned)
     }
