@@ -228,3 +228,22 @@ fn words_of_an_unknown_protocol_exclude_no_fault() {
     };
     assert_eq!(runs("sync 1"), runs("pay 00"));
 }
+
+#[test]
+fn cause_says_what_the_fault_has_done_to_the_request() {
+    for minds_delay in [true, false] {
+        let found = Search::new("binary").requests().run(|sim: &mut Sim| {
+            let paid = sim.observe("paid", vec![]);
+            sim.process("bank", move || bank(paid.clone(), true));
+            sim.client("shop", async move || {
+                let result = timeout(Duration::from_secs(1), ask("\0\0\0\0\0\0")).await;
+                assert!(if minds_delay { result.is_ok() } else { !matches!(result, Ok(Err(_))) });
+            });
+            sim.run();
+        });
+        let report = found.report().unwrap();
+        let effect = if minds_delay { "the reply is 2 s late (`withhold shop`)" } else { "the connection breaks (" };
+        assert!(report.contains(&format!("CAUSE   fault   {effect}")), "{report}");
+        assert!(report.contains("at      shop -> bank a request of 6 bytes"), "{report}");
+    }
+}

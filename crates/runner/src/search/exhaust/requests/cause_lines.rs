@@ -3,6 +3,7 @@
 use super::distinct::describe;
 use super::shape::{main_reply, only_prepares};
 use tumult_base::shortened;
+use tumult_scenario::fault::{Outcome, What};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
 
@@ -27,9 +28,30 @@ pub(in crate::search) fn describe_disturbances(run: &RunOutcome) -> Vec<String> 
             let reply = main_reply(it).map(|it| format!("; the server sends {}", shortened(it, REPLY_MAX)));
             format!("{label:7} {}   ({}{})", describe(run, it), it.sent, reply.unwrap_or_default())
         };
-        lines.extend([format!("fault   {}", outcome.fault.what), line("at", disturbed)]);
+        lines.extend([format!("fault   {}", describe_fault(outcome, disturbed, run)), line("at", disturbed)]);
         let is_shown = |it: &&Exchange| it.sender == disturbed.sender && !only_prepares(it);
         lines.extend(later.iter().filter(is_shown).take(LATER_MAX).map(|it| line("then", it)));
     }
     lines
+}
+
+/// Says what a fault has done to the `disturbed` request, and then names the fault.
+fn describe_fault(outcome: &Outcome, disturbed: &Exchange, run: &RunOutcome) -> String {
+    let what = &outcome.fault.what;
+    // The end of a phase can heal a fault early.
+    let lasted = outcome.healed_at.zip(outcome.injected_at).map(|(end, start)| end.saturating_since(start));
+    let span = lasted.or(outcome.fault.lasts).map(|it| format!("{} s", it.as_secs_f64()));
+    let during = span.as_ref().map(|span| format!(" for {span}")).unwrap_or_default();
+    let sender = &run.process_names[disturbed.sender as usize];
+    let effect = match what {
+        What::Withhold(process) if process == sender => {
+            span.map_or_else(|| "the reply never arrives".into(), |span| format!("the reply is {span} late"))
+        }
+        What::Disconnect(_) => "the connection breaks".into(),
+        What::Reject(_) => "the request gets a retryable error".into(),
+        What::Reset(process) => format!("the connections of {process} break"),
+        What::Hold(_) => format!("the link stalls{during}"),
+        _ => return format!("{what}{during}"),
+    };
+    format!("{effect} (`{what}`)")
 }

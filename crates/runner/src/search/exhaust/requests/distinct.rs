@@ -114,7 +114,7 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     const MESSAGES_MAX: usize = 4;
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| &run.process_names[it as usize]);
     let Some(main) = main_message(exchange) else {
-        return format!("{sender} -> {receiver} {} unreadable bytes", exchange.len);
+        return format!("{sender} -> {receiver} a request of {} bytes", exchange.len);
     };
     let has_content = |it: &&String| *it == main || it.contains(' ') && !is_preparation(it);
     let messages = exchange.request.iter().filter(has_content).take(MESSAGES_MAX);
