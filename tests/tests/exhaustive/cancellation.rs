@@ -75,6 +75,24 @@ fn future_is_dropped_only_at_its_points_and_only_by_cancel() {
     assert!(sim.try_run().is_ok());
 }
 
+#[test]
+fn future_that_no_fault_cancels_warns() {
+    let warnings = |has_fault| {
+        let found = Search::new("naps").seeds(3).run(|sim: &mut Sim| {
+            let bank = sim.client("bank", || transfers(2, true, tumult_sim::time::sleep));
+            sim.client("idle", || cancellable("never waits", async {}));
+            if has_fault {
+                sim.fault(Fault::cancel(bank).on(Condition::point("transfer wakes")));
+            }
+            sim.run();
+        });
+        found.warnings().join("\n")
+    };
+    assert!(warnings(false).contains("no fault cancelled the `cancellable` future `transfer`"), "{}", warnings(false));
+    assert_eq!(warnings(true), "");
+    assert_eq!(search(2, true, true).warnings().join("\n"), "");
+}
+
 async fn database() -> std::io::Result<()> {
     let listener = TcpListener::bind("0.0.0.0:1").await?;
     loop {

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::task::Poll;
 
 use crate::invariant::reach_point;
+use tumult_base::judge::Obligation;
 use tumult_interpose::outside;
 use tumult_runtime::runtime::suspensions::{Suspension, Suspensions, poll_located};
 use tumult_runtime::runtime::{current, try_current, with};
@@ -14,6 +15,7 @@ use tumult_runtime::task::yield_now;
 ///
 /// `search = "requests"` drops the future at each of its suspension points in turn: when it begins to wait, and when it is
 /// woken. The test then continues, and checks that nothing was left half done. Its report names the `.await`.
+/// If the future waits and no run drops it, the test warns.
 ///
 /// These moments are the [points](super::point()) `NAME waits` and `NAME wakes`, so a test can also choose one:
 ///
@@ -35,19 +37,19 @@ pub async fn cancellable<F: IntoFuture>(name: &str, future: F) -> Option<F::Outp
             (Poll::Pending, stack) => stack,
         };
         // A yield may have used up the wake of the future.
-        let has_yielded = visit(format!("{name} waits"), turn, stack).await?;
+        let has_yielded = visit(name, "waits", turn, stack).await?;
         if !has_yielded {
             next_poll().await;
         }
-        visit(format!("{name} wakes"), turn, stack).await?;
+        visit(name, "wakes", turn, stack).await?;
         turn = turn.saturating_add(1);
     }
 }
 
 /// Reaches a point. Returns whether the task has yielded to a fault there, or `None` if the future is cancelled.
-async fn visit(point: String, turn: u32, stack: Option<u32>) -> Option<bool> {
+async fn visit(name: &str, moment: &str, turn: u32, stack: Option<u32>) -> Option<bool> {
     let Some(process) = try_current().and_then(|run| run.world.borrow().living_actor()) else { return Some(false) };
-    let process = process.index() as u32;
+    let (process, point) = (process.index() as u32, format!("{name} {moment}"));
     let suspension = Suspension { process, point: point.clone(), turn, stack, lines: vec![], is_cancelled: false };
     let visit = with_suspensions(|all| all.arrive(suspension));
     let must_yield = reach_point(&point);
@@ -55,7 +57,13 @@ async fn visit(point: String, turn: u32, stack: Option<u32>) -> Option<bool> {
     while must_yield && with(|world| !world.core.deferred.cues.is_empty()) {
         yield_now().await;
     }
-    (!with_suspensions(|all| all.leave(visit))).then_some(must_yield)
+    let is_cancelled = with_suspensions(|all| all.leave(visit));
+    current().with_ledger(|ledger| {
+        ledger.record(Obligation::FaultGroup, &format!("cancellable {name}"), is_cancelled, &|| {
+            format!("no fault cancelled the `cancellable` future `{name}`: set `search = \"requests\"`, or add `Fault::cancel`")
+        });
+    });
+    (!is_cancelled).then_some(must_yield)
 }
 
 fn with_suspensions<R>(access: impl FnOnce(&mut Suspensions) -> R) -> R {
