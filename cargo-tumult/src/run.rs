@@ -149,6 +149,11 @@ fn arguments(args: &Run, selection: &[String], filters: &[String]) -> Vec<String
 pub(crate) fn filters(filter: &str, modes: &[(String, String)]) -> Vec<String> {
     let word = |c: char| if c.is_alphanumeric() || c == ':' { c.to_ascii_lowercase() } else { '_' };
     let name: String = filter.trim().chars().map(word).collect();
+    // `FM_6` does not mean `FM_63`.
+    let ids = || modes.iter().map(|(id, _)| id.to_lowercase());
+    if ids().any(|id| id == name) && ids().any(|id| id != name && id.starts_with(&name)) {
+        return vec![format!("{name}::")];
+    }
     let named = modes.iter().filter(|(id, function)| {
         let id = id.to_lowercase();
         function.contains(&name) || name.strip_prefix(&id).is_some_and(|rest| rest == format!("_{function}"))
@@ -238,6 +243,13 @@ mod tests {
         assert_eq!(variables(&args, out)[2..], set.map(|(name, value)| (name, PathBuf::from(value))));
         let args = Run { disk: Some("posix".into()), ..Run::default() };
         assert_eq!(variables(&args, out)[2..], [("TUMULT_DISK", PathBuf::from("posix"))]);
+    }
+
+    #[test]
+    fn id_does_not_select_a_longer_id() {
+        let modes = ["FM_6", "FM_63"].map(|id| (id.to_owned(), "lost_job".to_owned()));
+        assert_eq!(filters("FM_6", &modes), ["fm_6::"]);
+        assert_eq!(filters("FM_6", &modes[1..]), ["FM_6", "fm_6"]);
     }
 
     #[test]

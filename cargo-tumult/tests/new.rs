@@ -132,7 +132,7 @@ fn invalid_requests_are_rejected_without_changing_files() {
     assert!(folder.run(&["FM_001", "a"]).0);
     let taken = "failed to create FM_001: it already exists in src/fm_001_a/mod.rs; the next free ID is FM_002";
     folder.refuses(&["FM_001", "b"], taken);
-    folder.refuses(&["FM_2", "b"], "expected `FM_` and three digits, for example `FM_012`");
+    folder.refuses(&["FM_two", "b"], "expected `FM_` and a number, for example `FM_63`");
     folder.refuses(&["FM_002", "?!"], "expected a name that begins with a letter");
     let unknown = "failed to find the package `kw` given by `--package`: this workspace has kv";
     folder.refuses(&["FM_002", "b", "-p", "kw"], unknown);

@@ -1,48 +1,46 @@
-//! Validates IDs: a prefix such as `INV_` and a number.
+//! Validates the IDs of invariants and of failure modes.
 
 use syn::{LitStr, Path};
 
 use crate::errors::Errors;
 
-/// A kind of ID, with its prefix.
+/// A kind of ID.
 pub(crate) struct IdKind {
-    prefix: &'static str,
     name: &'static str,
-    /// Whether the number can have more than three digits, like that of an issue tracker.
-    can_be_long: bool,
+    is_valid: fn(&str) -> bool,
+    /// Describes the valid IDs.
+    form: &'static str,
 }
 
-/// IDs of invariants, such as `INV_001`.
-pub(crate) const INVARIANT: IdKind = IdKind { prefix: "INV_", name: "invariant", can_be_long: false };
+/// IDs of invariants, which are the names of constants.
+pub(crate) const INVARIANT: IdKind = IdKind {
+    name: "invariant",
+    is_valid: |text| {
+        text.starts_with(|c: char| c.is_ascii_uppercase())
+            && text.bytes().all(|it| matches!(it, b'A'..=b'Z' | b'0'..=b'9' | b'_'))
+    },
+    form: "a name in capitals, for example `NO_OVERSELL` or `INV_001`",
+};
 /// IDs of failure modes, such as `FM_001`.
-pub(crate) const FAILURE_MODE: IdKind = IdKind { prefix: "FM_", name: "failure mode", can_be_long: true };
+pub(crate) const FAILURE_MODE: IdKind = IdKind {
+    name: "failure mode",
+    is_valid: |text| {
+        text.strip_prefix("FM_").is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()))
+    },
+    form: "`FM_` and a number, for example `FM_63`",
+};
 
 impl IdKind {
     /// Returns whether `text` is a valid ID of this kind.
     pub(crate) fn matches(&self, text: &str) -> bool {
-        text.strip_prefix(self.prefix).is_some_and(|digits| {
-            let is_long = self.can_be_long && digits.len() > 3 && !digits.starts_with('0');
-            (digits.len() == 3 || is_long) && digits.bytes().all(|byte| byte.is_ascii_digit())
-        })
-    }
-
-    /// Returns whether `text` begins with the prefix of this kind.
-    pub(crate) fn begins(&self, text: &str) -> bool {
-        text.starts_with(self.prefix)
-    }
-
-    /// Returns the error message for the invalid ID `text`.
-    pub(crate) fn complaint(&self, text: &str) -> String {
-        let Self { prefix, name, can_be_long } = self;
-        let or_long = if *can_be_long { ", or a number above 999" } else { "" };
-        format!("invalid {name} ID `{text}`: expected `{prefix}` and three digits, for example `{prefix}001`{or_long}")
+        (self.is_valid)(text)
     }
 
     /// Reports `id` if it is not a valid ID of this kind.
     pub(crate) fn validate(&self, id: &LitStr, errors: &mut Errors) {
         let text = id.value();
         if !self.matches(&text) {
-            errors.at(id, self.complaint(&text));
+            errors.at(id, format!("invalid {} ID `{text}`: expected {}", self.name, self.form));
         }
     }
 }

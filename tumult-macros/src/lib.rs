@@ -77,7 +77,7 @@ pub fn experiment(attr: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// | key | meaning | default |
 /// |---|---|---|
-/// | `id = "INV_001"` | name of the generated constant: `INV_` and three digits | required |
+/// | `id = "INV_001"` | name of the generated constant, in capitals, such as `NO_OVERSELL` | required |
 /// | `tags = ["data", "recovery"]` | any of `data`, `recovery`, `liveness` | none |
 /// | `crate = ::path` | path of the library | `::tumult_sim` |
 ///
@@ -92,7 +92,7 @@ pub fn invariant(attr: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// | key | meaning | default |
 /// |---|---|---|
-/// | `id = "FM_001"` | name of the generated static: `FM_` and at least three digits | required |
+/// | `id = "FM_001"` | name of the generated static: `FM_` and a number | required |
 /// | `violates = [INV_001]` | invariants that the bug violates | this or `symptom` is required |
 /// | `symptom = "deadlock"` | a substring of the report's WHAT line, or a list of alternatives; `#` can stand for all its numbers | |
 /// | `open` | the bug has no fix, so there is no `prevent` test | `x.guarded()` switches the fix |

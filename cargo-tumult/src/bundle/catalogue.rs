@@ -71,11 +71,12 @@ impl Catalogue {
         self.declared.is_empty()
     }
 
-    /// Checks that no failure mode has this ID.
+    /// Checks that no failure mode has this number, with any leading zeros.
     pub(super) fn check_is_free(&self, number: Number) -> Result<(), Error> {
-        let Some(there) = self.declared.get(&number) else { return Ok(()) };
+        let find = |wanted: Number| self.declared.iter().find(|(it, _)| it.value == wanted.value);
+        let Some((_, there)) = find(number) else { return Ok(()) };
         let mut next = number;
-        while self.declared.contains_key(&next) {
+        while find(next).is_some() {
             next = next.next();
         }
         Err(Error::new(format!(
@@ -151,7 +152,7 @@ mod tests {
     #[test]
     fn free_ids_are_accepted() {
         let catalogue = with(&["FM_001", "FM_002", "FM_101"]);
-        for free in ["FM_003", "FM_102", "FM_504", "FM_4393"] {
+        for free in ["FM_003", "FM_63", "FM_102", "FM_504", "FM_4393"] {
             assert_eq!(refused(&catalogue, free), None);
         }
         assert_eq!(refused(&with(&[]), "FM_001"), None);
@@ -162,5 +163,6 @@ mod tests {
         let catalogue = with(&["FM_001", "FM_002"]);
         let taken = refused(&catalogue, "FM_001").unwrap();
         assert_eq!(taken, "failed to create FM_001: it already exists in /w/FM_001.rs; the next free ID is FM_003");
+        assert!(refused(&catalogue, "FM_2").unwrap().ends_with("/w/FM_002.rs; the next free ID is FM_3"));
     }
 }

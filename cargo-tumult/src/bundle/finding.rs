@@ -62,7 +62,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
 
     // The constant of an invariant may be out of scope, unless the test itself names it.
     let invariant =
-        record.violated.keys().find(|id| id.starts_with("INV_") && source.body.contains(&format!("({id},")));
+        record.violated.keys().find(|id| !id.contains(char::is_lowercase) && source.body.contains(&format!("({id},")));
     let failure = invariant.map_or_else(|| format!("symptom = {symptom:?}"), |id| format!("violates = [{id}]"));
     let keys = vec![format!("id = {id:?}"), "open".to_owned(), failure, format!("spec = \"{module}.md\"")];
     // The checks of a test may rely on the times of its declared faults, and an exhaustive search finds its own again.

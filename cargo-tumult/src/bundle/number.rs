@@ -5,19 +5,22 @@ use std::str::FromStr;
 
 /// An ID such as `FM_012` or `FM_4393`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Number(u64);
+pub(crate) struct Number {
+    pub(super) value: u64,
+    /// Number of its digits, including leading zeros.
+    width: usize,
+}
 
 impl Number {
     /// Returns the next ID.
     pub(super) fn next(self) -> Self {
-        Self(self.0 + 1)
+        Self { value: self.value + 1, ..self }
     }
 
-    /// Parses three digits, or a larger number.
+    /// Parses the digits of an ID.
     pub(super) fn of_digits(digits: &str) -> Option<Self> {
-        let is_long = (4..=18).contains(&digits.len()) && !digits.starts_with('0');
-        let is_number = (digits.len() == 3 || is_long) && digits.bytes().all(|b| b.is_ascii_digit());
-        is_number.then(|| digits.parse().ok().map(Self)).flatten()
+        let is_number = digits.len() <= 18 && digits.bytes().all(|b| b.is_ascii_digit());
+        Some(Self { value: digits.parse().ok().filter(|_| is_number)?, width: digits.len() })
     }
 }
 
@@ -26,12 +29,12 @@ impl FromStr for Number {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let number = text.strip_prefix("FM_").and_then(Self::of_digits);
-        Ok(number.ok_or("expected `FM_` and three digits, for example `FM_012`, or a number above 999")?)
+        Ok(number.ok_or("expected `FM_` and a number, for example `FM_63`")?)
     }
 }
 
 impl fmt::Display for Number {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "FM_{:03}", self.0)
+        write!(f, "FM_{:01$}", self.value, self.width)
     }
 }

@@ -78,7 +78,7 @@ fn a_mistake_keeps_the_static_but_does_not_register_it() {
 
 #[test]
 fn a_wrong_id_keeps_the_function_alone() {
-    let attr = quote!(id = "FM_1", violates = [INV_001, INV_002], recover, spec = "spec.md");
+    let attr = quote!(id = "FM_X", violates = [INV_001, INV_002], recover, spec = "spec.md");
     insta::assert_snapshot!(pretty(expand(attr, scenario(), Some(&fixtures()))));
 }
 
@@ -112,8 +112,8 @@ fn each_mistake_in_the_attribute_gives_one_message() {
             "an empty `symptom` would match every failure: copy part of the report's WHAT line",
         ),
         (
-            quote!(id = "FM_0001", violates = [INV_001, INV_002], spec = "spec.md"),
-            "invalid failure mode ID `FM_0001`: expected `FM_` and three digits, for example `FM_001`, or a number above 999",
+            quote!(id = "FM_", violates = [INV_001, INV_002], spec = "spec.md"),
+            "invalid failure mode ID `FM_`: expected `FM_` and a number, for example `FM_63`",
         ),
         (
             quote!(id = "FM_001", violates = [INV_001, INV_002, at_most_once], spec = "spec.md"),
@@ -178,12 +178,6 @@ fn a_description_is_checked_against_the_attribute() {
             "spec.md lists INV_003 under `## Violates`, but the attribute does not: add it to `violates` or remove it \
              from the file",
         ),
-        (
-            "INV_002\n",
-            "INV_002, INV_3\n",
-            "in the section `## Violates` of spec.md: invalid invariant ID `INV_3`: expected `INV_` and three digits, \
-             for example `INV_001`",
-        ),
     ] {
         let planted = text.replacen(from, to, 1);
         assert_ne!(planted, text, "the fixture has {from:?}");
@@ -206,4 +200,12 @@ fn several_missing_sections_are_one_message() {
         ["spec.md lacks the sections `## Trigger`, `## Symptoms`, `## Detection`, `## Prevention`, `## Recovery`, \
           `## Acceptance`, `## Stands for`: add each heading and its text"]
     );
+}
+
+#[test]
+fn spec_lists_a_named_invariant_among_other_capitals() {
+    let text = include_str!("../../fixtures/spec.md").replace("FM_001", "FM_63");
+    let attr = || quote!(id = "FM_63", violates = [INV_001, INV_002, NO_OVERSELL], recover, spec = "spec.md");
+    assert_eq!(complaints(attr(), &text.replace("INV_002\n", "INV_002, NO_OVERSELL with TCP_NODELAY\n")), [""; 0]);
+    assert!(complaints(attr(), &text)[0].contains("does not list NO_OVERSELL"));
 }

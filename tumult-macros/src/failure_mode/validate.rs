@@ -101,14 +101,7 @@ fn validate_ids(mode: &FailureMode, spec: &Spec<'_>, literal: &LitStr, errors: &
         return;
     }
     let file = literal.value();
-    let mut listed = BTreeSet::new();
-    for word in section.words().filter(|word| ids::INVARIANT.begins(word)) {
-        if ids::INVARIANT.matches(word) {
-            listed.insert(word);
-        } else {
-            errors.at(literal, format!("in the section `## Violates` of {file}: {}", ids::INVARIANT.complaint(word)));
-        }
-    }
+    let mut listed: BTreeSet<&str> = section.words().collect();
     for path in violates {
         let id = ids::last(path);
         if !listed.remove(id.as_str()) {
@@ -116,7 +109,8 @@ fn validate_ids(mode: &FailureMode, spec: &Spec<'_>, literal: &LitStr, errors: &
             errors.at(path.segments.last(), message);
         }
     }
-    for id in listed {
+    // Another word in capitals may be prose, such as `TCP_NODELAY`.
+    for id in listed.into_iter().filter(|word| word.starts_with("INV_")) {
         let message = format!(
             "{file} lists {id} under `## Violates`, but the attribute does not: add it to `violates` or remove it \
              from the file"

@@ -106,12 +106,12 @@ mod tests {
             (quote!(), "#[invariant] needs `id`: add `id = \"INV_001\"`"),
             (quote!(id = INV_001), "`id` takes a string, as in `id = \"INV_001\"`"),
             (
-                quote!(id = "INV_1"),
-                "invalid invariant ID `INV_1`: expected `INV_` and three digits, for example `INV_001`",
+                quote!(id = "INV-1"),
+                "invalid invariant ID `INV-1`: expected a name in capitals, for example `NO_OVERSELL` or `INV_001`",
             ),
             (
                 quote!(id = "inv_001"),
-                "invalid invariant ID `inv_001`: expected `INV_` and three digits, for example `INV_001`",
+                "invalid invariant ID `inv_001`: expected a name in capitals, for example `NO_OVERSELL` or `INV_001`",
             ),
             (
                 quote!(id = "INV_001", tags = ["fast"]),

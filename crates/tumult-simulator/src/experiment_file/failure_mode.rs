@@ -48,7 +48,7 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     let Some(FailureMode { id, symptom, open, fixed }) = &definition.failure_mode else {
         return require(!has_guard, "", "only a failure mode runs with its `guard`; add `failure_mode`");
     };
-    let is_id = id.strip_prefix("FM_").is_some_and(|it| it.len() >= 3 && it.bytes().all(|byte| byte.is_ascii_digit()));
+    let is_id = id.strip_prefix("FM_").is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()));
     require(is_id, "failure_mode.id", format!("invalid ID `{id}`: expected an ID such as `FM_001`"))?;
     let has_words = symptom.0.iter().all(|text| text.contains(char::is_alphabetic));
     require(has_words, "failure_mode.symptom", "it matches every failure; copy part of the report's WHAT line")?;

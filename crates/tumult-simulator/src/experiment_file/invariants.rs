@@ -71,8 +71,11 @@ impl DataInvariant {
     fn check(&self, key: &str, definition: &Definition) -> Result<(), Problem> {
         let Self { id, title, query, min, max, equals, holds, within, every } = self;
         let key_of = |name: &str| format!("{key}.{name}");
-        let is_id = id.len() > 4 && id.starts_with("INV_") && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        require(is_id, key_of("id"), format!("invalid ID `{id}`: expected an ID such as `INV_001`"))?;
+        let is_id = id.starts_with(|c: char| c.is_ascii_uppercase())
+            && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        require(is_id, key_of("id"), format!("invalid ID `{id}`: expected an ID such as `NO_OVERSELL` or `INV_001`"))?;
+        let is_taken = super::read_back::IDS.contains(&id.as_str()) || id == super::surprises::AS_PLANNED.info.id;
+        require(!is_taken, key_of("id"), format!("invalid ID `{id}`: a built-in check has it; choose another one"))?;
         require(!title.trim().is_empty(), key_of("title"), "the title is empty; write the claim")?;
         check::request(&key_of("query"), query, (Number::Unneeded, &[]), definition)?;
         let reason = "a query has no request number; query all requests at once, or use `verify`";

@@ -51,12 +51,13 @@ pub(super) struct ReadBack {
 
 /// Defines an invariant for each kind of finding, because shrinking keeps the ID. The tag `data` means a loss in the journal.
 macro_rules! invariants {
-    ($($id:ident $title:literal $tags:tt)*) => {$(
-        pub(super) const $id: Invariant<Results> = Invariant {
+    ($($id:ident $title:literal $tags:tt)*) => {
+        pub(super) const IDS: &[&str] = &[$(stringify!($id)),*];
+        $(pub(super) const $id: Invariant<Results> = Invariant {
             info: &InvariantInfo { id: stringify!($id), title: $title, tags: &$tags, name: "verify", module: "", file: "", line: 0 },
             check: |results| verdict(results, stringify!($id)),
-        };
-    )*};
+        };)*
+    };
 }
 
 invariants! {

@@ -8,6 +8,8 @@ const SHOP: &str = include_str!("../../../../../examples/shop/shop.toml");
 fn guide_shows_the_example() {
     assert!(std::fs::read_to_string(super::in_repository("docs/applications.md")).unwrap().contains(SHOP));
     read("shop.toml", SHOP).unwrap();
+    let mode = "failure_mode = { id = 'FM_63', open = true, symptom = 'NO_OVERSELL' }";
+    read("shop.toml", format!("{mode}\n{}", SHOP.replace("INV_001", "NO_OVERSELL"))).unwrap();
 }
 
 #[test]
@@ -25,7 +27,8 @@ fn mistakes_name_their_key_and_their_fix() {
         ("method =", "attempts = 2, method =", "under a different ID"),
         ("effects.sql", "effects.expect = '(.)'\neffects.sql", "it would see only one row"),
         ("order_id FROM jobs\"", "count(*) FROM jobs\"\nmin = 0", "a count is never below this"),
-        ("INV_001", "LOST", "invalid ID `LOST`"),
+        ("INV_001", "LOST", "invalid ID `LOST`: a built-in check has it"),
+        ("INV_001", "no oversell", "invalid ID `no oversell`"),
         ("servers = [", "servers = [{ name = 'b', kind = 'mariadb' }, ", "name one with `server`"),
         ("restart = \"always\"", "restart_delay = '1s'", "add `restart`"),
         ("restart =", "one_off = true\nrestart =", "the command is `one_off`"),

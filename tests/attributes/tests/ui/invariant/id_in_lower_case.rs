@@ -7,7 +7,7 @@ use tumult_sim::Verdict;
 pub struct Ledger;
 
 /// A job's effect is applied at most once.
-#[invariant(id = "INV_0001", crate = crate::tumult_sim)]
+#[invariant(id = "oversell", crate = crate::tumult_sim)]
 pub fn at_most_once(_ledger: &Ledger) -> Verdict {
     Verdict::Holds
 }
