@@ -6,6 +6,7 @@
 #[path = "../common/child.rs"]
 mod child;
 mod habits;
+mod ids;
 mod planted;
 
 use std::process::Command;

@@ -94,7 +94,12 @@ impl<T: Send + 'static> Observed<T> {
     /// Registers `check`, which the executor of `run` calls after each change; the executor is never preempted. The
     /// argument of `check` is a function that applies `read` to the state.
     #[track_caller]
-    pub(crate) fn on_change<R: 'static>(&self, run: &Run, read: fn(&T) -> R, check: impl Fn(&dyn Fn() -> R) + 'static) {
+    pub(crate) fn on_change<R: 'static>(
+        &self,
+        run: &Run,
+        read: impl Fn(&T) -> R + 'static,
+        check: impl Fn(&dyn Fn() -> R) + 'static,
+    ) {
         let cell = Arc::clone(&self.cell);
         self.cell.own(Some(run)).on_change(cell.id, move || {
             check(&|| {

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use crate::fault::Injector;
-use crate::invariant::{Check, Checks, Deadline, Invariant, Observed, When};
+use crate::invariant::{Check, Checks, Deadline, InvariantInfo, Observed, Verdict, When};
 use tumult_base::Time;
 use tumult_kernel::trace::NO_EVENT;
 use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
@@ -44,19 +44,20 @@ impl RunHooks {
     pub(crate) fn check<T: Send + 'static>(
         self: &Rc<Self>,
         run: &Run,
-        invariant: Invariant<T>,
+        info: &'static InvariantInfo,
+        judge: impl Fn(&T) -> Verdict + Clone + 'static,
         of: &Observed<T>,
         when: When,
     ) {
         let hooks = Rc::clone(self);
-        let (checked, updated) = (of.clone(), of.clone());
-        let evaluate = Box::new(move || checked.read(invariant.check));
+        let (checked, updated, same) = (of.clone(), of.clone(), judge.clone());
+        let evaluate = Box::new(move || checked.read(&same));
         let why_idle = Box::new(move || {
             (!updated.was_updated()).then_some("no seed updated its observed state; update it after a success too")
         });
-        let check = self.checks.add(of.id(), when, invariant.info, evaluate, why_idle);
+        let check = self.checks.add(of.id(), when, info, evaluate, why_idle);
         if when != When::AtEnd {
-            of.on_change(run, invariant.check, move |verdict| {
+            of.on_change(run, judge, move |verdict| {
                 if let Some(what) = check.evaluate(verdict) {
                     hooks.check_failed(&check, what);
                 }

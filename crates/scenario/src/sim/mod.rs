@@ -14,6 +14,7 @@ mod hints;
 mod histories;
 mod hooks;
 mod internals;
+mod invariants;
 mod isolation;
 mod judge;
 mod links;
@@ -65,7 +66,7 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::invariant::{Invariant, InvariantInfo, Observed, When};
+use crate::invariant::{InvariantInfo, Observed};
 use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
 use outputs::Outputs;
 use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
@@ -448,22 +449,6 @@ impl Sim {
         let state = Observed::new(self.observed.len() as u32 - 1, value);
         self.liveness.states.declare(key.1, &state);
         state
-    }
-
-    /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.
-    pub fn always<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.hooks.check(&self.run, invariant, of, When::Always);
-    }
-
-    /// Requires that the invariant holds when the run ends.
-    pub fn at_end<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.hooks.check(&self.run, invariant, of, When::AtEnd);
-    }
-
-    /// Requires that the invariant, once violated, holds again after at most `within`. If it does not hold at the end of the
-    /// run, the run continues until that is decided.
-    pub fn eventually<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, within: Duration) {
-        self.hooks.check(&self.run, invariant, of, When::Eventually(within));
     }
 
     /// Returns the current virtual time.
