@@ -60,7 +60,7 @@ pub(crate) struct Lines {
     pub(crate) ran: u64,
     /// The number of these that are only the second name of a failure mode's test.
     pub(crate) aliases: u64,
-    /// Names of the failed tests.
+    /// Names of the failed tests, without second names.
     pub(crate) failed: BTreeSet<String>,
 }
 
@@ -112,11 +112,11 @@ impl Lines {
         if let Some((name, outcome)) = line.strip_prefix("test ").and_then(|rest| rest.rsplit_once(" ... ")) {
             let name = name.split(" - ").next().unwrap_or(name);
             if outcome == "FAILED" {
-                self.failed.insert(name.to_owned());
+                self.failed.insert(first_name(name));
             }
             if outcome == "ok" || outcome == "FAILED" {
                 self.ran += 1;
-                self.aliases += u64::from(is_alias(name));
+                self.aliases += u64::from(first_name(name) != name);
             }
             return Event::Done(name.to_owned());
         }
@@ -145,7 +145,7 @@ impl Lines {
             return Event::Quiet;
         }
         let Some(name) = line.strip_prefix("    ").filter(|_| self.part == Part::Names) else { return Event::Show };
-        self.failed.insert(name.to_owned());
+        self.failed.insert(first_name(name));
         Event::Quiet
     }
 }
@@ -165,10 +165,16 @@ fn status(line: &str) -> Option<(&str, &str)> {
     is_verb.then_some((verb, rest))
 }
 
-/// Returns whether a test has a name like `fm_001::lost_job::repro`.
-fn is_alias(name: &str) -> bool {
+/// Returns `fm_001::repro` for `fm_001::lost_job::repro`, and any other name unchanged.
+fn first_name(name: &str) -> String {
     let is_id = |module: &str| module.strip_prefix("fm_").is_some_and(|number| number.parse::<u64>().is_ok());
-    matches!(name.rsplit("::").collect::<Vec<_>>()[..], ["repro" | "prevent" | "recover", _, module, ..] if is_id(module))
+    let mut parts: Vec<&str> = name.split("::").collect();
+    // The file of a failure mode may be named like its ID too.
+    if matches!(parts[..], [.., module, function, "repro" | "prevent" | "recover"] if is_id(module) && !is_id(function))
+    {
+        parts.remove(parts.len() - 2);
+    }
+    parts.join("::")
 }
 
 #[cfg(test)]
@@ -279,5 +285,12 @@ error: test failed, to rerun pass `-p kv --lib`
         let (shown, lines) = read(crash);
         assert_eq!(shown, ["thread 'a' has overflowed its stack", "error: test failed"]);
         assert_eq!(lines.ran, 1);
+    }
+
+    #[test]
+    fn test_that_fails_under_both_names_counts_once() {
+        let (_, lines) =
+            read("running 2 tests\ntest fm_6::fm_6::job::repro ... FAILED\ntest fm_6::fm_6::repro ... FAILED\n");
+        assert_eq!((Vec::from_iter(lines.failed), lines.aliases), (vec!["fm_6::fm_6::repro".to_owned()], 1));
     }
 }

@@ -125,10 +125,31 @@ fn prevent_runs_the_seeds_of_repro() {
 }
 
 #[test]
-fn name_of_the_function_selects_a_failure_mode_once() {
-    for filters in [&["known_bug"][..], &["known_bug::repro"], &["fm_4393"], &["known_bug", "fm_4393::repro"]] {
+fn both_names_of_a_test_fail_and_only_one_runs_it() {
+    for (arguments, result, runs) in [
+        ("known_bug", "0 passed; 1 failed", 1),
+        ("known_bug::repro", "0 passed; 1 failed", 1),
+        ("fm_4393 --test-threads 1", "0 passed; 2 failed", 1),
+        ("known_bug fm_4393::repro --test-threads 2", "0 passed; 2 failed", 1),
+        ("fm_4393 --skip fm_4393::repro", " 0 failed", 0),
+    ] {
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args(filters).arg("--ignored").env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
-        assert!(String::from_utf8(command.output().unwrap().stdout).unwrap().contains(" 1 failed"), "{filters:?}");
+        command.args(arguments.split(' ')).arg("--ignored").env_remove("NEXTEST_RUN_ID");
+        command.env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
+        let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        assert!(text.contains(result) && text.matches("if the bug is fixed").count() == runs, "{arguments}: {text}");
     }
+}
+
+#[test]
+fn processes_of_one_attempt_of_nextest_share_their_result() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = ("TUMULT_OUT", folder.path().to_str().unwrap());
+    let (first, second) = ("fm_4393::repro", "fm_4393::known_bug::repro");
+    let [one, two] = ["1", "2"].map(|id| ("NEXTEST_RUN_ID", id));
+    expect(second, &[out, one, BUG], true, "covered");
+    assert!(!expect(first, &[out, one, BUG], true, "").contains("covered"));
+    expect(first, &[out, two], false, "if the bug is fixed");
+    expect(second, &[out, two], false, "has failed under its other name: see `fm_4393::repro`");
+    expect(second, &[out, two, ("NEXTEST_ATTEMPT", "9"), BUG], true, "covered");
 }

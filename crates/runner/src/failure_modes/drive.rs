@@ -1,7 +1,7 @@
 //! Runs the tests of failure modes.
 
 use super::{FailureMode, ModeOptions, harness, rules};
-use crate::search::{Check, Found, Mode, PassedRun, Session, Subject, Symptoms, TestKind};
+use crate::search::{Check, Claim, Found, Mode, Name, PassedRun, Session, Status, Subject, Symptoms, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::FailureInternals as _;
@@ -15,7 +15,27 @@ const UNTRIGGERED_MAX: usize = 8;
 /// Runs one test of a failure mode.
 #[track_caller]
 pub fn run_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
-    run_test_of(mode, options, kind, None);
+    run_under(Name::First, mode, options, kind);
+}
+
+#[track_caller]
+fn run_under(name: Name, mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
+    match Claim::of(&mode.subject(kind), name) {
+        Ok(claim) => {
+            run_test_of(mode, options, kind, None);
+            claim.pass();
+        }
+        Err(Status::Passed) => {}
+        Err(Status::Failed) => {
+            let function = if name == Name::First { format!("{}::", mode.name) } else { String::new() };
+            eprintln!(
+                "this test has failed under its other name: see `{}::{function}{}`",
+                mode.module(),
+                kind.as_str()
+            );
+            std::panic::resume_unwind(Box::new(()));
+        }
+    }
 }
 
 /// Declares an experiment and runs its phases, in place of the scenario.
@@ -48,13 +68,13 @@ fn run_test_of(mode: &'static FailureMode, options: ModeOptions, kind: TestKind,
     }
 }
 
-/// Runs the same test under the name of its function, unless the harness also runs it under its own name.
+/// Runs the same test under the name of its function, unless the user skips its first name.
 #[track_caller]
 pub fn run_mode_alias(mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
     #[expect(clippy::disallowed_methods, reason = "no simulation is running")]
     let arguments: Vec<String> = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned()).collect();
-    if !harness::has_filter_for(&arguments, &mode.subject(kind).path) {
-        run_mode(mode, options, kind);
+    if !harness::skips(&arguments, &mode.subject(kind).path) {
+        run_under(Name::Second, mode, options, kind);
     }
 }
 

@@ -1,15 +1,11 @@
 //! Reads the command line of the standard test harness.
 
-/// The options whose value can be the next argument.
-const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];
-
-/// Returns whether the filters among the `arguments` include the test with this `name`, as they do if there are none.
-pub(super) fn has_filter_for(arguments: &[String], name: &str) -> bool {
+/// Returns whether a `--skip` among the `arguments` excludes the test with this `name`.
+pub(super) fn skips(arguments: &[String], name: &str) -> bool {
     let is_exact = arguments.iter().any(|it| it == "--exact");
-    let previous = [""].into_iter().chain(arguments.iter().map(String::as_str));
-    let filters = previous.zip(arguments).filter(|(before, it)| !it.starts_with('-') && !WITH_VALUE.contains(before));
-    let matches = filters.map(|(_, filter)| if is_exact { name == filter } else { name.contains(filter.as_str()) });
-    matches.reduce(|one, other| one || other).unwrap_or(true)
+    let separate = arguments.windows(2).filter(|pair| pair[0] == "--skip").map(|pair| pair[1].as_str());
+    let mut filters = separate.chain(arguments.iter().filter_map(|it| it.strip_prefix("--skip=")));
+    filters.any(|filter| if is_exact { name == filter } else { name.contains(filter) })
 }
 
 #[cfg(test)]
@@ -17,11 +13,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_options_are_no_filters() {
-        let includes = |line: &str| {
-            has_filter_for(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>(), "fm_001::repro")
-        };
-        assert_eq!(["", "--skip slow", "lost_job repro", "--exact fm_001::repro"].map(includes), [true; 4]);
-        assert_eq!(["lost_job", "lost_job --test-threads 1", "--exact repro"].map(includes), [false; 3]);
+    fn only_a_matching_skip_excludes_a_test() {
+        let excludes =
+            |line: &str| skips(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>(), "fm_001::repro");
+        assert_eq!(["--skip repro", "job --skip=1::repro", "--exact --skip fm_001::repro"].map(excludes), [true; 3]);
+        assert_eq!(["", "--skip slow repro", "--exact --skip repro"].map(excludes), [false; 3]);
     }
 }

@@ -11,6 +11,7 @@ mod announce;
 mod artifacts;
 mod builder;
 pub mod census;
+mod claim;
 mod confirm;
 mod corpus;
 mod course;
@@ -53,6 +54,7 @@ mod worker;
 
 pub use announce::problem_line;
 pub use builder::Search;
+pub(crate) use claim::{Claim, Name};
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
 #[cfg(feature = "executables")]
