@@ -26,6 +26,8 @@ pub(crate) struct Record {
     pub(crate) features: Option<String>,
     /// The number of seeds that did not run because the time budget ended the search.
     pub(crate) seeds_left: u64,
+    /// Whether `seeds` counts the runs of a search of plans, crash points or requests.
+    pub(crate) counts_runs: bool,
     /// The progress of the search, if further seeds could continue it.
     pub(crate) progress: Option<Progress>,
     /// The judgement of an ordinary test.
@@ -103,6 +105,8 @@ impl Record {
             share: Option<String>,
             features: Option<String>,
             seeds_left: Option<u64>,
+            #[serde(default)]
+            counts_runs: bool,
             progress: Option<Progress>,
             verdict: Option<Verdict>,
             #[serde(default)]
@@ -131,6 +135,7 @@ impl Record {
             share,
             features,
             seeds_left,
+            counts_runs,
             progress,
             verdict,
             notes,
@@ -145,6 +150,7 @@ impl Record {
             share: share.transpose()?,
             features,
             seeds_left: seeds_left.unwrap_or(0),
+            counts_runs,
             progress,
             verdict,
             notes,
@@ -246,11 +252,9 @@ impl Record {
         Some(replay_command(self.token.as_ref()?, self.features.as_deref()))
     }
 
-    /// Returns the noun for the number in `seeds`. A search of plans, crash points or requests counts its runs there.
-    /// It does not apply to the results of `test` and `exec`.
+    /// Returns the noun for the number in `seeds`.
     pub(crate) fn unit(&self) -> &'static str {
-        // Only a search of several seeds has a progress. Earlier libraries wrote neither that nor the invocation.
-        if self.progress.is_none() && self.invocation.is_some() && self.seeds > 1 { "run" } else { "seed" }
+        if self.counts_runs { "run" } else { "seed" }
     }
 
     /// Returns the number of seeds that ran and, if the time budget ended the search, the number that was asked for.
@@ -275,6 +279,7 @@ impl From<Summary> for Record {
             share: None,
             features: None,
             seeds_left: 0,
+            counts_runs: false,
             progress: None,
             verdict: None,
             notes: vec![],

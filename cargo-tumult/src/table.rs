@@ -190,7 +190,7 @@ pub(crate) fn columns(mut rows: Vec<Row>) -> String {
 #[cfg(test)]
 pub(crate) mod tests {
     use tumult_base::judge::{Judgement, Problem, Severity};
-    use tumult_runner::search::{Progress, Status, Summary};
+    use tumult_runner::search::{Status, Summary};
 
     use super::*;
 
@@ -320,11 +320,10 @@ pub(crate) mod tests {
 
     #[test]
     fn exhaustive_search_counts_runs_instead_of_seeds() {
-        let exhaustive = Record { invocation: Some("1".into()), ..summary().into() };
+        let exhaustive = Record { counts_runs: true, ..summary().into() };
         assert_eq!(role(&exhaustive), "repro  INV_001 in 41 of 64 runs");
         assert_eq!(other(&exhaustive, false)[2], "64 runs");
-        let progress = Some(Progress { last_new_seed: 0, can_be_guided: false });
-        assert_eq!(other(&Record { progress, ..exhaustive }, false)[2], "64 seeds");
+        assert_eq!(other(&Record { counts_runs: false, ..exhaustive }, false)[2], "64 seeds");
     }
 
     #[test]

@@ -66,7 +66,10 @@ impl<'a> JUnit<'a> {
 
 /// Returns the text of a failure. It begins with the reason, since some systems do not show the attribute `message`.
 fn text(test: &Record, failure: &Failure) -> String {
-    let share = test.verdict.as_ref().map(|_| format!("{}: {} of {} seeds", test.outcome(), test.failures, test.seeds));
+    let share = test
+        .verdict
+        .as_ref()
+        .map(|_| format!("{}: {} of {} {}s", test.outcome(), test.failures, test.seeds, test.unit()));
     let parts = [Some(failure.signature.clone()), share, failure.replay(), failure.report.clone()];
     parts.into_iter().flatten().chain(test.problem_lines()).collect::<Vec<_>>().join("\n")
 }

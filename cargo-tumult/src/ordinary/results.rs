@@ -26,7 +26,7 @@ pub(crate) fn table(records: &[Record]) -> String {
             Some(Finding::Flaky | Finding::Together | Finding::Broken) if record.failures > 0 => {
                 let percent = 100.0 * record.failures as f64 / record.seeds as f64;
                 let digits = usize::from(percent < 10.0) + usize::from(percent < 1.0);
-                format!("{} of {} seeds ({percent:.digits$} %)", record.failures, record.seeds)
+                format!("{} of {} {}s ({percent:.digits$} %)", record.failures, record.seeds, record.unit())
             }
             _ => String::new(),
         };

@@ -98,6 +98,9 @@ pub(super) struct Extras<'a> {
     /// The number of seeds that did not run because the time budget ended the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) seeds_left: Option<u64>,
+    /// Whether the summary counts the runs of an exhaustive search instead of seeds.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) counts_runs: bool,
     /// Only a search of numbered seeds has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) progress: Option<Progress>,

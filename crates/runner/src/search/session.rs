@@ -217,8 +217,8 @@ impl Session {
         let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
         let failure = found.sections().filter(|_| summary.report.is_some());
         let declaration = (!self.subject.is_standalone).then(|| self.declaration(found));
-        let extras =
-            Extras { declaration, failure, seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
+        let (progress, counts_runs) = (self.progress(found), self.counts_runs());
+        let extras = Extras { declaration, failure, seeds_left, progress, counts_runs, notes: &found.notes, ..judged };
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();
@@ -276,6 +276,11 @@ impl Session {
         let search = self.search();
         let remaining = search.cases.len().saturating_sub(found.runs());
         (remaining > 0 && !search.bounds.is_exhaustive()).then_some(remaining)
+    }
+
+    /// Returns whether the test searches plans, crash points or requests instead of seeds.
+    pub(super) fn counts_runs(&self) -> bool {
+        !self.is_single() && Bounds::requested(self.decl, &self.env).is_ok_and(Bounds::is_exhaustive)
     }
 
     /// Returns the progress of a search that further seeds could continue.

@@ -381,7 +381,8 @@ impl<'a> Census<'a> {
         let signature = (summary.status == Status::Failed && missed.is_some()).then_some(signature);
         let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
         let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
-        let extras = Extras { verdict: Some(verdict), notes: &notes, failure: report, ..judged };
+        let counts_runs = self.session.counts_runs();
+        let extras = Extras { verdict: Some(verdict), counts_runs, notes: &notes, failure: report, ..judged };
         let report = report.map(|report| visible(&report.to_string()));
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
         // The command lists the warnings of a search below its table.

@@ -46,7 +46,8 @@ pub fn search_causes(
     let mut summary = session.summary(&found, None, judgement.passes);
     summary.signature = summary.signature.or((!is_decided).then(|| session.signature("the search is incomplete")));
     let extras = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
-    let written = session.write_results(&summary, &Extras { failure: found.sections(), ..extras }, None);
+    let written =
+        session.write_results(&summary, &Extras { failure: found.sections(), counts_runs: true, ..extras }, None);
     if let Some(message) = found.failure().and_then(why_not_started) {
         return Err(message.to_owned());
     }
