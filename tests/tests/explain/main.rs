@@ -6,6 +6,7 @@ mod how;
 mod near;
 mod replicas;
 mod report;
+mod requests;
 mod small;
 mod turn;
 mod waits;

@@ -81,6 +81,8 @@ pub(super) struct Case {
 pub(super) struct Diagnosis<'a> {
     pub(super) determinism: &'a DeterminismCheck<'a>,
     pub(super) cases: &'a Cases,
+    /// Whether a search of requests has found the case.
+    pub(super) is_of_requests: bool,
     /// Makes the further cases; by default from their seeds alone.
     pub(super) further: Option<CaseOf<'a>>,
     pub(super) warnings: &'a [String],
@@ -172,7 +174,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
-            suspects_advice: suspects::advice(self.determinism.subject, self.cases, case.config.search.lists_requests)
+            suspects_advice: suspects::advice(self.determinism.subject, self.cases, self.is_of_requests)
                 .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,

@@ -232,6 +232,7 @@ impl Search {
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,
+            is_of_requests: self.bounds.requests,
             further,
             warnings: &warnings,
             wall,
