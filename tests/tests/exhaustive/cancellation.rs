@@ -168,3 +168,26 @@ fn combinator_that_polls_twice_does_not_hide_the_cancellation() {
     sim.fault(Fault::cancel(app).on(Condition::point("nap waits")));
     assert_eq!(sim.run().output::<Option<()>>(app), Some(&None));
 }
+
+/// Uses its waker, and then finds that it need not wait.
+async fn is_ready_after_all() {
+    let ready = std::future::poll_fn(|cx| Poll::Ready(std::hint::black_box(cx.waker().clone())));
+    ready.await;
+}
+
+async fn work() {
+    is_ready_after_all().await;
+    tokio::time::sleep(3 * MS).await;
+}
+
+#[test]
+fn report_names_the_await_within_a_timeout_and_none_that_has_ended() {
+    let found = Search::new("timeout").requests().run(|sim: &mut Sim| {
+        let main = async || cancellable("work", tokio::time::timeout(9 * MS, work())).await.unwrap();
+        sim.client("app", process::tokio(main));
+        sim.run();
+    });
+    let report = found.report().unwrap();
+    assert!(report.contains("at      `tokio::time::sleep(3 * MS).await;`"), "{report}");
+    assert!(!report.contains("ready.await"), "{report}");
+}

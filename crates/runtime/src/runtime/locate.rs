@@ -4,6 +4,8 @@
 //! backtrace is resolved once, and the innermost frame of user code is selected. This *must never* change the run, so
 //! libc calls are answered by the real libc meanwhile.
 
+mod awaits;
+
 use std::backtrace::Backtrace;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -97,22 +99,6 @@ impl Locator {
             let code = self.code_at(frame).map_or_else(|| "an event".to_owned(), |code| format!("`{code}`"));
             Some((code, self.location(frame)))
         })
-    }
-
-    /// Returns the lines with an `.await` in the stack with this number: the innermost one of the user, and then those of
-    /// the packages that it has called.
-    pub(super) fn awaiting_lines(&self, stack: u32) -> Vec<String> {
-        let Stack::Own(trace) = &self.traces[stack as usize] else { return vec![] };
-        let frames = interpose::outside(|| stack_frames(trace));
-        let describe = |frame: &StackFrame| {
-            let code = self.code_at(frame).filter(|code| code.contains(".await"))?;
-            Some(format!("`{}{code}`   {}", if code.starts_with([')', '}']) { "…" } else { "" }, self.location(frame)))
-        };
-        let user = frames.iter().position(|frame| self.is_user_code(frame) && describe(frame).is_some());
-        let called = frames[..user.map_or(frames.len(), |at| at + 1)].iter().rev();
-        let mut lines: Vec<String> = called.filter(|frame| self.is_program(frame)).filter_map(describe).collect();
-        lines.dedup();
-        lines
     }
 
     /// Returns the frames of a thread's stack that belong to the program, innermost first, one line each. If only

@@ -21,7 +21,7 @@ pub struct Suspension {
     pub point: String,
     /// Number of times that the future has waited before.
     pub turn: u32,
-    /// Identifies the stack at which it waits.
+    /// Identifies the stacks of its last poll; in a finished list, the one at which it waits.
     pub stack: Option<u32>,
     /// The awaiting lines of that stack, from that of the user inwards.
     pub lines: Vec<String>,
@@ -35,6 +35,8 @@ pub struct Suspensions {
     /// Set if they are listed.
     locator: Option<Locator>,
     listed: Vec<Suspension>,
+    /// The distinct sequences of stacks at which one poll has used its waker.
+    polls: Vec<Vec<u32>>,
     /// The futures that are at their point, each with the number of its visit.
     visits: Vec<(u64, Suspension)>,
     count: u64,
@@ -55,13 +57,21 @@ impl Suspensions {
     /// Returns the list, with its lines.
     pub fn take_list(&mut self) -> Vec<Suspension> {
         let Some(locator) = self.locator.take() else { return vec![] };
-        let mut resolved: VecMap<u32, Vec<String>> = VecMap::new();
+        let mut resolved: VecMap<u32, (Option<u32>, Vec<String>)> = VecMap::new();
         for suspension in &mut self.listed {
-            let Some(stack) = suspension.stack else { continue };
-            suspension.lines = resolved.get(&stack).cloned().unwrap_or_else(|| locator.awaiting_lines(stack));
-            resolved.insert(stack, suspension.lines.clone());
+            let Some(poll) = suspension.stack else { continue };
+            let wait =
+                resolved.get(&poll).cloned().unwrap_or_else(|| locator.innermost_wait(&self.polls[poll as usize]));
+            (suspension.stack, suspension.lines) = wait.clone();
+            resolved.insert(poll, wait);
         }
         std::mem::take(&mut self.listed)
+    }
+
+    fn number_of(&mut self, stacks: Vec<u32>) -> u32 {
+        let known = self.polls.iter().position(|it| *it == stacks);
+        self.polls.extend(known.is_none().then_some(stacks));
+        known.unwrap_or(self.polls.len() - 1) as u32
     }
 
     /// Notes that a future is at its point, and returns the number of this visit.
@@ -90,8 +100,7 @@ impl Suspensions {
 /// stack has each of its `.await`s.
 struct Spy<'a> {
     waker: &'a Waker,
-    /// The last of these stacks, since a future may clone the waker before it finds that it is ready.
-    stack: Mutex<Option<u32>>,
+    stacks: Mutex<Vec<u32>>,
 }
 
 impl Spy<'_> {
@@ -106,7 +115,12 @@ impl Spy<'_> {
         // SAFETY: the caller guarantees it.
         let spy = unsafe { &*spy.cast::<Spy<'a>>() };
         let run = try_current();
-        outside(|| *spy.stack.lock() = run.and_then(|run| run.suspensions.borrow_mut().locator.as_mut()?.here()));
+        outside(|| {
+            let (mut stacks, stack) = (spy.stacks.lock(), run?.suspensions.borrow_mut().locator.as_mut()?.here()?);
+            stacks.retain(|it| *it != stack);
+            stacks.push(stack);
+            Some(())
+        });
         spy.waker
     }
 
@@ -122,10 +136,13 @@ impl Spy<'_> {
     }
 }
 
-/// Polls a future. Also returns the stack at which it waits, if the run lists its suspensions.
+/// Polls a future. Also identifies the stacks at which it waits, if the run lists its suspensions.
 pub fn poll_located<F: Future>(future: Pin<&mut F>, waker: &Waker) -> (Poll<F::Output>, Option<u32>) {
-    let spy = Spy { waker, stack: Mutex::new(None) };
+    let spy = Spy { waker, stacks: Mutex::new(vec![]) };
     // SAFETY: the spy is `Sync`, and the future only borrows this waker, during the poll.
     let lent = ManuallyDrop::new(unsafe { Waker::new((&raw const spy).cast(), &Spy::FUNCTIONS) });
-    (future.poll(&mut Context::from_waker(&lent)), spy.stack.into_inner())
+    let result = future.poll(&mut Context::from_waker(&lent));
+    let stacks = spy.stacks.into_inner();
+    let run = try_current().filter(|_| result.is_pending() && !stacks.is_empty());
+    (result, outside(|| Some(run?.suspensions.borrow_mut().number_of(stacks))))
 }
