@@ -11,6 +11,8 @@ use tumult_runtime::runtime::{Cause, intern_str};
 
 /// A counter with this many events in BASELINE should have one in POST.
 const EVENTS_MIN: f64 = 8.0;
+/// The bounds from fewer samples are mostly chance.
+const SAMPLES_MIN: u64 = 5;
 
 /// Records the results of an experiment that has ended, or `was_aborted` after its baseline.
 pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: bool, failed_actions: Vec<String>) {
@@ -93,20 +95,35 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
         let late = late.and_then(|values| statistics::mean(&values));
         // The bounds of a steady rate are narrower than one event, and those of a sparse one include 0.
         let rate = usual.mean.filter(|_| probe.unit() == Unit::PerSecond);
-        let is_near =
-            rate.zip(late).is_some_and(|(usual, late)| late > 0.0 && (usual - late).abs() * observed_s <= 1.0);
-        let has_stopped = rate.is_some_and(|usual| usual * x.declared.baseline.as_secs_f64() >= EVENTS_MIN)
-            && series.iter().all(|(at, value)| at <= ended || value == Some(0.0));
+        // Each of the two means can be off by one event.
+        let tolerance = observed_s.recip() + x.declared.baseline.as_secs_f64().recip();
+        let is_near = rate.zip(late).is_some_and(|(usual, late)| late > 0.0 && (usual - late).abs() <= tolerance);
+        let events = rate.map_or(0.0, |usual| usual * x.declared.baseline.as_secs_f64());
+        let is_silent = series.iter().all(|(at, value)| at <= ended || value == Some(0.0));
+        let has_stopped = events >= EVENTS_MIN && is_silent;
+        let name = probe.name();
+        if events > 0.0 && events < EVENTS_MIN {
+            let why = || {
+                format!(
+                    "the counter `{name}` may have stopped, but has too few events in BASELINE to tell; lengthen that phase"
+                )
+            };
+            x.inner()
+                .with_ledger(|ledger| ledger.record(Obligation::Check, &format!("events of {name}"), !is_silent, &why));
+        }
         let is_back =
             result.recovery_duration_s.is_some_and(|took| took <= target) || probe.within(&usual.bounds, late);
         let is_met = (is_back || is_near) && !has_stopped;
         let why = || {
+            let has_few_samples = usual.samples - usual.failed_samples < SAMPLES_MIN && !has_stopped;
+            let doubt = if has_few_samples { "; this may be chance, because BASELINE has too few samples" } else { "" };
             let [usual, late] =
                 [usual.mean, late].map(|it| it.map_or_else(|| "unknown".into(), |it| format!("{it:.3}")));
-            let name = probe.name();
-            format!("the probe `{name}` did not recover within {target} s: it was {usual} in BASELINE, and then {late}")
+            format!(
+                "the probe `{name}` did not recover within {target} s: it was {usual} in BASELINE, and then {late}{doubt}"
+            )
         };
-        x.inner().with_ledger(|ledger| ledger.record(obligation, probe.name(), is_met, &why));
+        x.inner().with_ledger(|ledger| ledger.record(obligation, name, is_met, &why));
     }
 }
 
