@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use super::Load;
 use tumult_base::Time;
 use tumult_runtime::runtime::Stuck;
 
@@ -47,13 +48,15 @@ pub(crate) struct Requirement {
     pub(crate) holds: Holds,
     /// Describes why it does not hold. The result is more specific than a deadlock or a livelock if it is known.
     pub(crate) why: Why,
+    /// The load that it judges, whose course the report shows.
+    pub(crate) load: Option<Load>,
 }
 
 impl Requirement {
     /// Requires that `condition` is true at some time.
     pub(crate) fn condition(within: Duration, site: String, mut condition: impl FnMut() -> bool + 'static) -> Self {
         let why = |_: &Window| (None, "the condition is still false".to_owned());
-        Self { within, site, holds: Box::new(move |_, _| condition()), why: Box::new(why) }
+        Self { within, site, holds: Box::new(move |_, _| condition()), why: Box::new(why), load: None }
     }
 
     /// Requires that `count` grows in the second half of the window.
@@ -73,7 +76,7 @@ impl Requirement {
             }
         };
         let why = |_: &Window| (None, "there is no progress".to_owned());
-        Self { within, site, holds: Box::new(holds), why: Box::new(why) }
+        Self { within, site, holds: Box::new(holds), why: Box::new(why), load: None }
     }
 }
 

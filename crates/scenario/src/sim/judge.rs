@@ -182,6 +182,7 @@ impl Sim {
             return;
         }
         let states = self.liveness.states.lines();
+        let timeline = open.requirement.load.as_ref().map(|load| load.timeline(&open.window)).unwrap_or_default();
         let world = self.run.world.borrow();
         let (before, now) = (open.activity.as_ref(), Activity::of(&world));
         let polls =
@@ -200,17 +201,19 @@ impl Sim {
             None => "the faults ended".into(),
         };
         let half = open.requirement.within / 2;
-        let activity = if busy.is_empty() {
-            format!("nothing happened in the last {half:?}")
+        let activity = if how == Stuck::Metastable {
+            String::new()
+        } else if busy.is_empty() {
+            format!("; nothing happened in the last {half:?}")
         } else {
             let packets = now.packets - before.map_or(0, |b| b.packets);
             let shown: Vec<String> = busy.iter().take(5).map(|(polls, name)| format!("{name} {polls} times")).collect();
-            format!("in the last {half:?}, {packets} packets were sent, and tasks ran: {}", shown.join(", "))
+            format!("; in the last {half:?}, {packets} packets were sent, and tasks ran: {}", shown.join(", "))
         };
         let faults: Vec<String> = active.iter().map(|f| format!("{} {}", f.id, f.what)).collect();
         let active = if faults.is_empty() { String::new() } else { format!("; still active: {}", faults.join(", ")) };
         let (within, since) = (open.requirement.within, open.window.since);
-        let what = format!("{why} {within:?} after {ended} at {since}; {activity}{active}{states}");
+        let what = format!("{why} {within:?} after {ended} at {since}{activity}{active}{timeline}{states}");
         let site = open.requirement.site.clone();
         drop(world);
         self.run.fail(Cause::NotRecovered { how, what, site }, None);

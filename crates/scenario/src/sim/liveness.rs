@@ -39,9 +39,7 @@ impl Liveness {
             ledger.record(Obligation::Check, "replicas_converge", logs.was_updated(), &why);
         }
         for load in self.loads.iter().filter(|_| self.excused.is_none()) {
-            let why = || "`goodput_recovers` compared nothing: no request was `done` before a fault".to_owned();
-            let has_measure = load.goodput().is_some_and(|it| it.before.goodput > 0.0);
-            ledger.record(Obligation::Check, "goodput_recovers", has_measure, &why);
+            load.record(ledger);
         }
         match &self.excused {
             Some(why) => {
@@ -148,16 +146,26 @@ impl Sim {
             site: caller_location(),
             holds: Box::new(move |window, now| now >= window.half() && compared.have_converged(window)),
             why: Box::new(move |window| explained.difference(window)),
+            load: None,
         });
         replicas
     }
 
-    /// Requires that the goodput recovers after the faults have ended: in the second half of `within`, clients must get
-    /// at least 80 % as many replies per second as before the first fault, with fewer than twice as many attempts per
-    /// request. A system that stays degraded has a metastable failure. See [`recovers`](Self::recovers) for the end of
-    /// the faults.
+    /// Requires that the system serves its load again after the faults have ended. See [`recovers`](Self::recovers) for
+    /// the end of the faults. The clients report their requests to the returned handle, and must keep making requests.
     ///
-    /// The clients report their requests to the returned handle, and must keep making requests throughout.
+    /// The second half of `within` is compared with the time before the first fault. The system has a metastable failure
+    /// in either of these cases:
+    ///
+    /// - The requests that are done fall below 80 %, both as a share of all requests and per second. Requests that may
+    ///   still be in flight do not count.
+    /// - A request takes at least twice as many attempts.
+    ///
+    /// Fewer than eight requests before the first fault are no baseline. The system must then serve 40 % of the
+    /// requests, with fewer than four attempts each.
+    ///
+    /// The run fails only if chance cannot explain the difference; a complete collapse takes about 15 requests. With too
+    /// few requests, the test gets a warning instead. The run also fails if the clients only wait for earlier requests.
     #[track_caller]
     pub fn goodput_recovers(&mut self, within: Duration) -> Load {
         let load = Load::new(self.observe_unnamed(History::default()));
@@ -166,8 +174,9 @@ impl Sim {
         self.require(Requirement {
             within,
             site: caller_location(),
-            holds: Box::new(move |window, now| measured.has_recovered(window, now)),
+            holds: Box::new(move |window, now| measured.is_acceptable(window, now)),
             why: Box::new(move |window| explained.degradation(window)),
+            load: Some(load.clone()),
         });
         load
     }

@@ -262,7 +262,7 @@ fn system_that_stays_overloaded_after_the_trigger_is_metastable() {
     let failure = overloaded(5).0.unwrap_err();
     assert_eq!(how(&failure), Stuck::Metastable);
     let text = failure.to_string();
-    assert!(text.starts_with("metastable failure: the load has not recovered: goodput 10.0/s before"), "{text}");
+    assert!(text.starts_with("metastable failure: the load has not recovered: goodput 0.0/s of 10.0/s"), "{text}");
     let (result, _) = overloaded(1);
     assert_eq!(result, Ok(()), "without retries, the queue drains");
 }
