@@ -3,6 +3,7 @@
 #[path = "../common/child.rs"]
 mod child;
 mod how;
+mod margin;
 mod near;
 mod replicas;
 mod report;

@@ -61,6 +61,11 @@ impl<'a> TimeLimit<'a> {
         self.left_after(2).saturating_sub(self.budget / 8)
     }
 
+    /// Returns the time to set aside for `count` later runs: at most an eighth of the budget.
+    pub(super) fn reserve(&self, count: u32) -> Duration {
+        (self.time_per_run() * count).min(self.budget / 8)
+    }
+
     /// Returns whether `count` further runs would end in time.
     pub(super) fn allows(&self, count: u32) -> bool {
         !self.left_after(count).is_zero()

@@ -1,5 +1,7 @@
 //! The part that two runs have in common, by their settings. One can continue from a snapshot of the other within it.
 
+use std::time::Duration;
+
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
 use crate::fault::{PlannedFault, Style, replaceable_before};
@@ -27,7 +29,7 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
         search.inquiry.random.clear();
     }
     let choices = Choices { branch: None, ..config.choices_of_start_up().into_owned() };
-    SimConfig { plan: None, choices, search, ..config.clone() }
+    SimConfig { plan: None, choices, search, time_limit: Duration::MAX, ..config.clone() }
 }
 
 /// Returns the options that influence the run before its last fault.
@@ -38,7 +40,7 @@ fn options(config: &SimConfig) -> SearchOptions {
 /// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.
 fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
     let draws = |config: &SimConfig| Choices { branch: None, ..config.choices.clone() };
-    if options(one) != options(other) || draws(one) != draws(other) {
+    if options(one) != options(other) || draws(one) != draws(other) || one.time_limit != other.time_limit {
         return None;
     }
     if one.plan == other.plan {
@@ -117,6 +119,7 @@ mod tests {
         assert_eq!(with(|it| it.choices.branch = Some(Branch { event: 0, salt: 1 })), None);
         assert_eq!(with(|it| it.choices.branch = Some(Branch { event: 9, salt: 1 })).unwrap().events, 8);
         assert_eq!(with(|it| it.search.redraws.push(Redraw { at: Time::ZERO, salt: 1 })), None);
+        assert_eq!(with(|it| it.time_limit /= 2), Some(Position::STARTED));
         let continued = with(|it| it.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt: 1 }));
         assert_eq!(continued, Some(Position::STARTED));
         let guided =

@@ -20,11 +20,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::padding::Padding;
 use super::runner::Runner;
-use super::shrink::Shrunk;
+use super::shrink::{Cutoff, Shrunk};
+use super::starts::after_start_up;
 use super::threads::in_parallel;
 use super::time_limit::TimeLimit;
-use tumult_base::Branch;
-use tumult_scenario::sim::SimConfig;
+use tumult_base::{Branch, Seed};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 pub(super) use near::Near;
 pub(super) use scope::{Other, Scope, scope};
@@ -39,7 +40,7 @@ pub(super) struct Explained {
 
 /// Explains a shrunk failing run. Omits the measurements for which the `limit` leaves no time.
 pub(super) fn explain(runner: &Runner<'_>, shrunk: &Shrunk, signature: &str, limit: &TimeLimit<'_>) -> Explained {
-    let reruns = Rerunner { runner, signature, limit, held: RefCell::new(shrunk.held.clone()) };
+    let reruns = Rerunner { runner, signature, limit, cutoff: shrunk.cutoff, held: RefCell::new(shrunk.held.clone()) };
     let (why, turn) = (why::why(&reruns, shrunk), turn::turn(&reruns, shrunk).unwrap_or_default());
     let near = near::near(&reruns, shrunk);
     Explained { why, turn, near }
@@ -50,6 +51,7 @@ struct Rerunner<'a> {
     runner: &'a Runner<'a>,
     signature: &'a str,
     limit: &'a TimeLimit<'a>,
+    cutoff: Cutoff,
     /// Tried runs that passed, in an order that does not depend on thread timing.
     held: RefCell<Vec<SimConfig>>,
 }
@@ -58,12 +60,12 @@ impl Rerunner<'_> {
     /// Makes these runs, as far as the time allows, and counts those that fail in the same way.
     fn failing(&self, configs: &[SimConfig]) -> Rate {
         let (next, ends) = (AtomicUsize::new(0), Mutex::new(vec![]));
-        let (runner, signature, limit) = (self.runner, self.signature, self.limit);
+        let Self { runner, signature, limit, cutoff, .. } = *self;
         let work = || {
             while limit.allows(1) {
                 let n = next.fetch_add(1, Ordering::Relaxed);
                 let Some(config) = configs.get(n) else { break };
-                let end = end(runner, limit, config, signature);
+                let end = end(runner, limit, cutoff, config, signature);
                 ends.lock().expect("runs catch their panics").push((n, end));
             }
         };
@@ -77,7 +79,7 @@ impl Rerunner<'_> {
     }
 
     fn fails(&self, config: &SimConfig) -> bool {
-        let end = end(self.runner, self.limit, config, self.signature);
+        let end = end(self.runner, self.limit, self.cutoff, config, self.signature);
         if end == End::Held {
             self.held.borrow_mut().push(config.clone());
         }
@@ -118,8 +120,10 @@ fn progress() -> String {
     "explaining".to_owned()
 }
 
-fn end(runner: &Runner<'_>, limit: &TimeLimit<'_>, config: &SimConfig, signature: &str) -> End {
-    match limit.run(&progress, || runner.run_one(config, false, Padding::NONE)).failure {
+fn end(runner: &Runner<'_>, limit: &TimeLimit<'_>, cutoff: Cutoff, config: &SimConfig, signature: &str) -> End {
+    let run = limit.run(&progress, || runner.run_one(&cutoff.apply(config), false, Padding::NONE));
+    match &run.failure {
+        _ if cutoff.has_stopped(&run) => End::Other,
         None => End::Held,
         Some(failure) if failure.signature() == signature => End::Same,
         Some(_) => End::Other,
@@ -134,4 +138,12 @@ fn branches(config: &SimConfig, event: u64, n: usize) -> Vec<SimConfig> {
         config
     };
     (1..=n as u64).map(with).collect()
+}
+
+/// Returns `n` runs with other random decisions. They keep the start-up of the servers in `run`, and so can continue from
+/// its snapshot.
+pub(super) fn other_runs(config: &SimConfig, run: &RunOutcome, n: usize) -> Vec<SimConfig> {
+    let first_event = run.executables.first_event;
+    let runs = (1..).zip(branches(config, first_event, n));
+    runs.map(|(salt, run)| if first_event > 0 { after_start_up(run, Seed(salt)) } else { run }).collect()
 }

@@ -9,6 +9,7 @@ use super::{End, end};
 use crate::report::threads::{Lanes, Threads, aligned, operation, words};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
+use crate::search::shrink::Cutoff;
 use crate::search::shrink::ddmin;
 use crate::search::starts::with_other_seed;
 use crate::search::time_limit::TimeLimit;
@@ -169,7 +170,7 @@ impl Trials<'_> {
     }
 
     fn end(&self, config: &SimConfig) -> Option<End> {
-        let end = self.limit.allows(1).then(|| end(self.runner, self.limit, config, self.signature))?;
+        let end = self.limit.allows(1).then(|| end(self.runner, self.limit, Cutoff::NONE, config, self.signature))?;
         if end == End::Held {
             self.found.borrow_mut().passing.get_or_insert_with(|| config.clone());
         }

@@ -1,10 +1,10 @@
 //! Explains what a failing run needs: each fault, how often the run fails without it, and the least amount of it.
 
-use super::{Rate, Rerunner, branches};
+use super::{Rate, Rerunner, other_runs};
 use crate::search::shrink::{Shrunk, with};
-use crate::search::starts::{after_start_up, seed_of_run};
+use crate::search::starts::seed_of_run;
 use tumult_base::{
-    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, Seed, Variation, VariedChoices as _,
+    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, Variation, VariedChoices as _,
 };
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
@@ -30,10 +30,12 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         let n = reruns.sample(1, RUNS, 2 * faults.len() as u32);
         // This run itself, and others in which all random decisions differ.
         let without = with(config, &others);
-        let mut runs = other_runs(&without, shrunk, n - 1);
+        let mut runs = other_runs(&without, &shrunk.outcome, n - 1);
         runs.push(without);
         let least =
             least(reruns, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
+        let tight = shrunk.tight.iter().find(|it| it.id == fault.id && it.lasts < fault.lasts).and_then(|it| it.lasts);
+        let least = least + &tight.map_or_else(String::new, |lasts| format!("; {lasts:?} can be long enough"));
         let said = match reruns.failing(&runs) {
             Rate { runs: ..RUNS_MIN, .. } => least.trim_start_matches("; ").to_owned(),
             Rate { failing, runs } => format!("without it {failing} of {runs} runs fail{least}"),
@@ -46,7 +48,7 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let mut lines = vec![head(shrunk)];
     lines.extend(rows.iter().map(row));
     if !faults.is_empty() {
-        let rate = reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)));
+        let rate = reruns.failing(&other_runs(config, &shrunk.outcome, reruns.sample(1, RUNS, 2)));
         lines.extend(with_faults(faults.len(), rate));
     }
     let tests = &shrunk.outcome.executables.harness.tests;
@@ -101,13 +103,6 @@ fn not_shrunk(shrunk: &Shrunk) -> Option<String> {
     ];
     let left: Vec<&str> = all.into_iter().filter_map(|(is_random, what)| is_random.then_some(what)).collect();
     (!left.is_empty()).then(|| format!("  not shrunk: {}", left.join(", ")))
-}
-
-/// Returns `n` runs with other random decisions. They keep the start-up of servers, and so can continue from its snapshot.
-fn other_runs(config: &SimConfig, shrunk: &Shrunk, n: usize) -> Vec<SimConfig> {
-    let first_event = shrunk.outcome.executables.first_event;
-    let runs = (1..).zip(branches(config, first_event, n));
-    runs.map(|(salt, run)| if first_event > 0 { after_start_up(run, Seed(salt)) } else { run }).collect()
 }
 
 /// `3 faults of 61, 2 operations of 46, 3 processes of 5      (212 replays, 1.9 s)`

@@ -12,6 +12,7 @@ use crate::search::found::PassedRun;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::seed_of;
+use crate::search::shrink::lengthened;
 use crate::search::token::Token;
 use tumult_base::judge::Ledger;
 use tumult_base::{Choices, Drawn, Redraw, Time, VariedChoices as _};
@@ -174,7 +175,7 @@ impl<'a> Nearby<'a> {
             for (rank, place) in places.iter().enumerate() {
                 let is_same = place.percent >= SAME_PERCENT;
                 let faults = match run.limits.drawn.filter(|_| place.fault.id.starts_with(DRAWN)) {
-                    Some(limits) => variants(place, limits),
+                    Some(limits) => variants(place, run.executables.ready_at, limits),
                     // The test may rely on the time of a declared fault, so that fault only follows its own place.
                     None => Vec::from_iter((landmark.is_loss() || is_same && rank == 0).then(|| place.fault.clone())),
                 };
@@ -270,17 +271,17 @@ fn passed(config: &SimConfig, run: &RunOutcome) -> PassedRun {
     PassedRun { met, config: Some(Box::new(config.clone())), ..PassedRun::of(run) }
 }
 
-/// Returns a drawn fault as it was and in a longer form, since shrinking has left it no margin. Both keep the limits of their
-/// profile.
-fn variants(Place { fault, delay, gap, .. }: &Place, (horizon, longest): (Time, Duration)) -> Vec<PlannedFault> {
+/// Returns a drawn fault as it was and in a longer form, since shrinking may have left it no margin.
+/// Both keep the limits of their profile.
+fn variants(
+    Place { fault, delay, gap, .. }: &Place,
+    ready_at: Time,
+    (horizon, longest): (Time, Duration),
+) -> Vec<PlannedFault> {
     let When::At(at) = fault.when else { return vec![] };
     let Some(lasts) = fault.lasts else { return Vec::from_iter((at <= horizon).then(|| fault.clone())) };
-    let early = Time::ZERO + at.since_start().saturating_sub(*delay / 2);
-    let longer = lasts.saturating_add(*gap).saturating_mul(4).min(longest).min(horizon.saturating_since(early));
-    let variants = [(at + lasts <= horizon).then_some((at, lasts)), (longer > lasts).then_some((early, longer))];
-    variants
-        .into_iter()
-        .flatten()
-        .map(|(at, lasts)| PlannedFault { when: When::At(at), lasts: Some(lasts), ..fault.clone() })
-        .collect()
+    let early =
+        PlannedFault { when: When::At(Time::ZERO + at.since_start().saturating_sub(*delay / 2)), ..fault.clone() };
+    let longer = lengthened(&early, lasts.saturating_add(*gap).saturating_mul(4).min(longest), (ready_at, horizon));
+    (at + lasts <= horizon).then(|| fault.clone()).into_iter().chain(longer).collect()
 }

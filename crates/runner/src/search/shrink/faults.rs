@@ -4,12 +4,13 @@ use std::time::{Duration, Instant};
 
 use super::ddmin::ddmin;
 use super::merge::merged;
-use super::{REPLAYS, Shrinker, key_of};
+use super::{REPLAYS, Shrinker};
 use crate::report::Traffic;
 use crate::search::starts::with_other_seed;
 use tumult_base::{Key, Seed, Time};
+use tumult_runtime::runtime::{Cause, Stuck};
 use tumult_scenario::fault::{Plan, PlannedFault, When};
-use tumult_scenario::sim::SimConfig;
+use tumult_scenario::sim::{DRAWN, SimConfig};
 
 /// Number of other seeds that are tried with one fault less.
 const SEEDS: u64 = 300;
@@ -37,8 +38,7 @@ impl Shrinker<'_> {
             let mut config = self.best.clone();
             config.plan.get_or_insert_default().retain(|fault| fault.id == *id);
             if n == 0 {
-                let outcome = self.run_anyway(&config);
-                self.known.insert(key_of(&config), self.is_same(&outcome));
+                self.fails_anyway(&config);
             }
             if self.keep(config) {
                 return;
@@ -123,7 +123,7 @@ impl Shrinker<'_> {
 
     /// Keeps the first seed, beginning with the current one, that fails with one of these plans.
     fn by_another_seed(&mut self, plans: &[Vec<PlannedFault>], seeds: u64, until: Instant) -> bool {
-        let (best, limit, first) = (self.best.clone(), self.limit, self.first);
+        let (best, limit, first, cutoff) = (self.best.clone(), self.limit, self.first, self.cutoff);
         let many = plans.len() as u64;
         let config = |n: u64| {
             let config = with(&best, &plans[(n % many) as usize]);
@@ -137,13 +137,13 @@ impl Shrinker<'_> {
             let numbers = from..(seeds * many).min(from + OTHER_SEEDS_REPLAYS - self.replays);
             let case = |n| {
                 limit.show_progress(&|| format!("shrinking: tried {} additional seeds with fewer faults", n / many));
-                (n, config(n))
+                (n, cutoff.apply(&config(n)))
             };
-            let ends = runner.run_each(numbers, &case, &|_, outcome| outcome.failure);
+            let ends = runner.run_each(numbers, &case, &|_, outcome| (cutoff.has_stopped(&outcome), outcome.failure));
             self.replays += ends.len() as u64;
             // The runner stops at a failure, so only the last run can have failed.
-            let Some((n, Some(failure))) = ends.last() else { return false };
-            if failure.signature() == self.signature {
+            let Some((n, (was_stopped, Some(failure)))) = ends.last() else { return false };
+            if !was_stopped && failure.signature() == self.signature {
                 self.best = config(*n);
                 return true;
             }
@@ -154,7 +154,10 @@ impl Shrinker<'_> {
 
     /// Makes each fault start as late and end as early as possible.
     pub(super) fn tighten_faults(&mut self) {
-        for fault in &self.plan() {
+        // The shortest fault causes only a borderline overload, and a declared fault gets no margin afterwards.
+        let cause = self.first.failure.as_ref().map(|failure| &failure.cause);
+        let is_overload = matches!(cause, Some(Cause::NotRecovered { how: Stuck::Metastable, .. }));
+        for fault in self.plan().iter().filter(|fault| !is_overload || fault.id.starts_with(DRAWN)) {
             let (When::At(at), Some(lasts)) = (&fault.when, fault.lasts) else { continue };
             let ms = |d: Duration| Duration::from_millis(d.as_millis() as u64);
             // Start later, with the same end.

@@ -10,18 +10,23 @@
 //!    tested.
 //! 5. Start faults as late and end them as early as possible. Before the run is plain, these limits would depend on the
 //!    drawn latency of a single message.
+//! 6. Lengthen random faults again, if they then fail most other runs too ([`margin`]).
 //!
 //! *Must never* confuse one failure with another, or exceed its time limit.
 
+mod cutoff;
 mod ddmin;
 mod faults;
+mod margin;
 mod merge;
 mod plain;
 mod processes;
 mod splice;
 
+pub(in crate::search) use cutoff::Cutoff;
 pub(in crate::search) use ddmin::ddmin;
 pub(in crate::search) use faults::with;
+pub(in crate::search) use margin::lengthened;
 
 use std::time::Duration;
 
@@ -45,6 +50,10 @@ pub(super) struct Shrunk {
     pub(super) config: SimConfig,
     /// The outcome of the shrunk run, recorded.
     pub(super) outcome: RunOutcome,
+    /// The shortest faults with which the run has failed, before they got a margin.
+    pub(super) tight: Plan,
+    /// The limit for its variants.
+    pub(super) cutoff: Cutoff,
     /// The seed of the original run; another seed may need fewer faults.
     pub(super) found: Seed,
     /// Number of faults and of operations in the original run.
@@ -75,6 +84,10 @@ pub(super) struct Shrinker<'a> {
     names: Vec<String>,
     /// The duration of the longest original fault.
     longest: Duration,
+    cutoff: Cutoff,
+    /// Whether the margin of the faults is still to be found, for which the other steps leave time.
+    awaits_margin: bool,
+    /// Whether a step has lacked time.
     is_exhausted: bool,
     /// Tried runs that passed.
     held: Vec<SimConfig>,
@@ -99,6 +112,8 @@ pub(super) fn shrink(
         best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
         names: first.process_names.clone(),
         longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
+        cutoff: Cutoff::generous(first),
+        awaits_margin: true,
         is_exhausted: false,
         held: vec![],
     };
@@ -122,16 +137,21 @@ pub(super) fn shrink(
     let random = shrinker.best.clone();
     shrinker.drop_decisions();
     // A failure that needs nothing after the start-up may have its cause there.
-    if is_optional && shrinker.needs_nothing() && shrinker.has_time() {
+    if is_optional && shrinker.plan().is_empty() && shrinker.is_plain() && shrinker.has_time() {
         shrinker.best = random;
         shrinker.best.search.keeps_start_up = false;
         shrinker.drop_decisions();
     }
+    let loose = shrinker.plan();
     shrinker.merge_faults();
     shrinker.drop_processes();
     shrinker.tighten_faults();
+    let (tight, was_exhausted) = (shrinker.plan(), std::mem::take(&mut shrinker.is_exhausted));
+    shrinker.awaits_margin = false;
+    shrinker.add_margin(&loose);
+    shrinker.is_exhausted |= was_exhausted;
     let has_random_start_up = is_optional && shrinker.best.search.keeps_start_up;
-    shrinker.finish(seed_of_run(config), has_random_start_up)
+    shrinker.finish(seed_of_run(config), tight, has_random_start_up)
 }
 
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
@@ -152,6 +172,8 @@ pub(super) fn without_shrinking(
     same.then_some(Shrunk {
         config,
         outcome,
+        tight: first.plan.clone(),
+        cutoff: Cutoff::generous(first),
         found,
         faults,
         operations,
@@ -166,35 +188,37 @@ pub(super) fn without_shrinking(
 impl Shrinker<'_> {
     /// Returns whether a run fails in the same way; false if the limits allow no further run.
     fn fails(&mut self, config: &SimConfig) -> bool {
-        let key = key_of(config);
-        if let Some(known) = self.known.get(&key) {
-            return *known;
-        }
-        let Some(outcome) = self.run(config) else { return false };
-        let fails = self.is_same(&outcome);
-        self.known.insert(key, fails);
-        fails
+        let known = self.known.get(&key_of(config)).copied();
+        known.unwrap_or_else(|| self.has_time() && self.fails_anyway(config))
     }
 
     /// Returns whether more runs may be made.
     fn has_time(&mut self) -> bool {
-        self.is_exhausted |= self.replays >= REPLAYS || self.limit.left_for_shrinking().is_zero();
+        let reserved = if self.awaits_margin && self.can_add_margin() { margin::RERUNS } else { 0 };
+        self.is_exhausted |= self.replays >= REPLAYS || self.limit.left_for_shrinking() <= self.limit.reserve(reserved);
         !self.is_exhausted
     }
 
-    /// Makes a run, unless the limits allow no further one.
-    fn run(&mut self, config: &SimConfig) -> Option<RunOutcome> {
-        self.has_time().then(|| self.run_anyway(config))
+    /// Makes a run. Returns `None` if the limits allow no further one, or if it reaches the `cutoff`.
+    fn run(&mut self, config: &SimConfig, cutoff: Cutoff) -> Option<RunOutcome> {
+        self.has_time().then(|| self.run_anyway(config, cutoff))?
     }
 
-    fn run_anyway(&mut self, config: &SimConfig) -> RunOutcome {
+    fn run_anyway(&mut self, config: &SimConfig, cutoff: Cutoff) -> Option<RunOutcome> {
         self.replays += 1;
-        let outcome = self.limit.run(&|| self.progress(), || self.runner.run_one(config, false, Padding::NONE));
+        let run = || self.runner.run_one(&cutoff.apply(config), false, Padding::NONE);
+        let outcome = Some(self.limit.run(&|| self.progress(), run)).filter(|it| !cutoff.has_stopped(it))?;
         if outcome.failure.is_none() {
-            // A token cannot carry a shortened time limit.
-            self.held.push(SimConfig { time_limit: self.best.time_limit, ..config.clone() });
+            self.held.push(config.clone());
         }
-        outcome
+        Some(outcome)
+    }
+
+    /// Returns whether a run fails in the same way, even if no time is left.
+    fn fails_anyway(&mut self, config: &SimConfig) -> bool {
+        let fails = self.run_anyway(config, self.cutoff).is_some_and(|outcome| self.is_same(&outcome));
+        self.known.insert(key_of(config), fails);
+        fails
     }
 
     fn is_same(&self, outcome: &RunOutcome) -> bool {
@@ -227,12 +251,14 @@ impl Shrinker<'_> {
         self.limit.run(&|| self.progress(), || self.runner.run_one(&self.best, true, Padding::NONE))
     }
 
-    fn finish(mut self, found: Seed, has_random_start_up: bool) -> Option<Shrunk> {
+    fn finish(mut self, found: Seed, tight: Plan, has_random_start_up: bool) -> Option<Shrunk> {
         let (first, outcome) = (self.first, self.recorded());
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
         self.is_same(&outcome).then(|| Shrunk {
             config: self.best,
             outcome,
+            tight,
+            cutoff: self.cutoff,
             found,
             faults,
             operations,

@@ -35,7 +35,7 @@ impl Shrinker<'_> {
             all.resize(all.len().max(number + 1), vec![]);
             all[number].clone_from(&steps);
             // Only the run itself shows whether the strategy could take the step.
-            let Some(outcome) = self.run(&config) else { break };
+            let Some(outcome) = self.run(&config, self.cutoff) else { break };
             if outcome.workloads.get(number).is_none_or(|drawing| !drawing.stepped) {
                 break;
             }
@@ -55,18 +55,17 @@ impl Shrinker<'_> {
         self.drop_pairs();
     }
 
-    /// Returns whether the best run has no fault and no random decision left.
-    pub(super) fn needs_nothing(&self) -> bool {
+    /// Returns whether the best run has no random decision left.
+    pub(super) fn is_plain(&self) -> bool {
         let Choices { messages, latency, schedule, buggify, .. } = &self.best.choices;
-        self.plan().is_empty()
-            && [*latency, *schedule] == [Drawn::Never; 2]
+        [*latency, *schedule] == [Drawn::Never; 2]
             && messages.as_ref().is_some_and(Vec::is_empty)
             && buggify.as_ref().is_some_and(Vec::is_empty)
     }
 
     /// Replaces random decisions by plain ones where possible: the fate of messages, latencies, the order of tasks, and
     /// `buggify!` sites.
-    fn make_plain(&mut self) {
+    pub(super) fn make_plain(&mut self) {
         if !self.has_time() {
             return;
         }

@@ -5,10 +5,8 @@
 //! control runs that lack one needed fault or event: these must still pass. If there is none, the processes that the
 //! failing one has contacted stay.
 
-use std::time::Duration;
-
-use super::Shrinker;
 use super::faults::{with, without};
+use super::{Cutoff, Shrinker};
 use tumult_base::{Choices, Drawn};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
@@ -22,6 +20,7 @@ impl Shrinker<'_> {
             return;
         }
         let outcome = self.recorded();
+        let cutoff = Cutoff::strict(&outcome);
         let Some(failure) = outcome.failure else { return };
         // Each control run passes; that is why shrinking kept the item that it lacks.
         let controls: Vec<SimConfig> =
@@ -34,8 +33,6 @@ impl Shrinker<'_> {
             let pair = failing.map(|from| (from as u32, to as u32));
             events.any(|r| r.kind == Kind::Send && Some((r.a_high(), r.a_low())) == pair)
         };
-        // Without its server, a client may retry for a day of virtual time.
-        let patience = 4 * outcome.ended_at.since_start() + Duration::from_secs(1);
         for (id, name) in outcome.process_names.iter().enumerate().filter(|(_, name)| !named.contains(name)) {
             if controls.is_empty() && contacts(id) {
                 continue;
@@ -47,18 +44,12 @@ impl Shrinker<'_> {
                 control.choices.absent.clone_from(&config.choices.absent);
                 control
             };
-            let fails = self.failure_within(&config, patience);
+            let fails = self.run(&config, cutoff).and_then(|run| run.failure);
             let alike = fails.is_some_and(|fails| is_alike(&fails, &failure, controls.is_empty()));
             if alike && !controls.iter().any(|control| self.fails(&absent(control))) {
                 self.best = config;
             }
         }
-    }
-
-    /// Returns the failure of a run that ends within this virtual time. A longer one is stopped.
-    fn failure_within(&mut self, config: &SimConfig, limit: Duration) -> Option<Failure> {
-        let outcome = self.run(&SimConfig { time_limit: limit.min(config.time_limit), ..config.clone() })?;
-        outcome.failure.filter(|_| outcome.ended_at.since_start() < limit)
     }
 
     /// Returns the run without each one of its remaining items: a fault, the random fate of a message, a `buggify!`
