@@ -54,6 +54,8 @@ pub(crate) struct Lines {
     part: Part,
     /// Whether the build succeeded; `None` until it has ended.
     built: Option<bool>,
+    /// Cargo's messages about the build.
+    pub(crate) build: Vec<cargo_metadata::Message>,
     /// Number of finished tests of the earlier test binaries.
     ran_before: u64,
     /// Number of finished tests.
@@ -71,6 +73,7 @@ impl Lines {
             && let Ok(message) = serde_json::from_str::<Message>(line)
         {
             self.built = (message.reason == "build-finished").then_some(message.success);
+            self.build.extend(serde_json::from_str(line).ok());
             return Event::Message;
         }
         match self.part {

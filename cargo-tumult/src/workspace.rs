@@ -92,6 +92,11 @@ impl Workspace {
         self.metadata.target_directory.clone().into()
     }
 
+    /// Returns the folder of cargo's intermediate files, which by default is the same.
+    pub(crate) fn build_folder(&self) -> PathBuf {
+        self.metadata.build_directory.as_ref().unwrap_or(&self.metadata.target_directory).into()
+    }
+
     /// Returns the options of cargo that select, in any folder of the workspace, the packages that it selects by default
     /// in the current one.
     pub(crate) fn default_selection(&self) -> Vec<String> {
@@ -118,7 +123,8 @@ impl Workspace {
         names.iter().flat_map(|name| ["-p".to_owned(), spec(name)]).collect()
     }
 
-    fn read(json: &str) -> Result<Self, Error> {
+    /// Reads the output of `cargo metadata`.
+    pub(crate) fn read(json: &str) -> Result<Self, Error> {
         let unreadable = |why: &dyn std::fmt::Display| {
             Error::new(format!(
                 "read the output of `cargo metadata`: {why}; use cargo 1.71 or later, or a later cargo-tumult"
@@ -134,8 +140,7 @@ impl Workspace {
 
     /// Returns the default folder of artifacts: the one to which `cargo test` writes, beside the test binaries.
     pub(crate) fn artifacts(&self) -> PathBuf {
-        let Metadata { build_directory, target_directory, .. } = &self.metadata;
-        build_directory.as_ref().unwrap_or(target_directory).join("tumult").into()
+        self.build_folder().join("tumult")
     }
 
     /// Returns the absolute path of the folder of artifacts: `TUMULT_OUT`, or the default folder.

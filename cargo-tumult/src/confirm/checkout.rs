@@ -7,7 +7,7 @@ use std::process::Command;
 
 use tumult_runner::search::BugSource;
 
-use super::manifests;
+use super::{Dependencies, manifests};
 use crate::error::Error;
 use crate::workspace::Workspace;
 
@@ -25,7 +25,12 @@ pub(super) struct Checkout {
 impl Checkout {
     /// Copies the workspace, and applies the revision, the patch and the versions in this order. `scenario` is the path of the
     /// failure mode's file within the workspace.
-    pub(super) fn with_bug(workspace: &Workspace, scenario: &Path, bug: &BugSource) -> Result<Self, Error> {
+    pub(super) fn with_bug(
+        workspace: &Workspace,
+        dependencies: &Dependencies,
+        scenario: &Path,
+        bug: &BugSource,
+    ) -> Result<Self, Error> {
         let (root, folder) = (workspace.root(), workspace.target_folder().join("tumult-confirm"));
         let failed = |e: io::Error| Error::new(format!("copy the workspace to {}: {e}", folder.display()));
         let lock = fs::create_dir_all(&folder).and_then(|()| File::create(folder.join("lock"))).map_err(failed)?;
@@ -42,6 +47,7 @@ impl Checkout {
             checkout.apply(&root.join(scenario).with_file_name(patch))?;
         }
         manifests::adapt(workspace, &checkout.source(), &bug.versions)?;
+        dependencies.copy_to(&checkout.target()).map_err(failed)?;
         Ok(checkout)
     }
 

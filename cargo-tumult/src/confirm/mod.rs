@@ -1,8 +1,9 @@
 //! `cargo tumult confirm`: checks that the scenarios of fixed failure modes still catch their bugs.
 //!
-//! The command must never change the user's sources, nor take another failure for the bug.
+//! The command must never change the user's sources or build, nor take another failure for the bug.
 
 mod checkout;
+mod dependencies;
 mod manifests;
 
 use std::path::{Path, PathBuf};
@@ -18,11 +19,12 @@ use crate::summaries::{self, Since, Summaries};
 use crate::workspace::Workspace;
 use crate::{bundle, cargo, run, table};
 use checkout::Checkout;
+use dependencies::Dependencies;
 
 /// Runs the selected failure modes as they are, and the fixed ones again with their bugs.
 pub(crate) fn confirm(args: &Confirm) -> Result<ExitCode, Error> {
     let (workspace, manifest) = Workspace::of_current_folder()?;
-    let today = run_today(args, &workspace, &manifest)?;
+    let (today, dependencies) = run_today(args, &workspace, &manifest)?;
     let (mut rows, mut tried, mut caught) = (vec![], 0, 0);
     for record in &today {
         let Some(declaration @ Declaration { state: Some(State::Fixed { bug, .. }), .. }) = &record.declaration else {
@@ -37,7 +39,8 @@ pub(crate) fn confirm(args: &Confirm) -> Result<ExitCode, Error> {
         } else {
             say(format_args!("  Confirming {name} with {sources}"));
             tried += 1;
-            let result = run_with_bug(args, &workspace, record, declaration, bug).inspect(|_| caught += 1);
+            let result =
+                run_with_bug(args, &workspace, &dependencies, record, declaration, bug).inspect(|_| caught += 1);
             result.map_or_else(|error| format!("FAILED: {error}"), |symptom| format!("caught: {symptom}"))
         };
         rows.push(vec![name, sources, result]);
@@ -53,7 +56,7 @@ pub(crate) fn confirm(args: &Confirm) -> Result<ExitCode, Error> {
 }
 
 /// Runs the tests `prevent` of the selected failure modes in the workspace itself.
-fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<Vec<Record>, Error> {
+fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<(Vec<Record>, Dependencies), Error> {
     let packages = workspace.select(manifest, &args.packages)?;
     let modes = bundle::modes(packages.iter().filter_map(|name| workspace.package(name)));
     let filters = run::filters(args.filter.as_deref().unwrap_or_default(), &modes);
@@ -71,10 +74,11 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
         .extend(["--no-fail-fast", "--tests", "--", "--include-ignored"].map(str::to_owned).into_iter().chain(tests));
     let out = workspace.out()?;
     let since = Since::now(&out)?;
-    if !cargo::test(&arguments, &variables(&out))?.success {
+    let tested = cargo::test(&arguments, &variables(&out))?;
+    if !tested.success {
         return Err(Error::new("confirm: the failure modes do not pass with the current code; see the output above"));
     }
-    Ok(Summaries::worst(&out, &packages, since).read)
+    Ok((Summaries::worst(&out, &packages, since).read, Dependencies::of(workspace, &tested.lines.build)))
 }
 
 /// Returns the variables of both runs. A shard would leave out failure modes.
@@ -86,11 +90,12 @@ fn variables(out: &Path) -> Vec<(&'static str, PathBuf)> {
 fn run_with_bug(
     args: &Confirm,
     workspace: &Workspace,
+    dependencies: &Dependencies,
     today: &Record,
     declaration: &Declaration,
     bug: &BugSource,
 ) -> Result<String, Error> {
-    let checkout = Checkout::with_bug(workspace, Path::new(&declaration.file), bug)?;
+    let checkout = Checkout::with_bug(workspace, dependencies, Path::new(&declaration.file), bug)?;
     let mut arguments = [args.features.options(), checkout.options()].concat();
     arguments.extend(
         workspace.package(&today.package).and_then(|it| it.target_arguments(&declaration.target)).into_iter().flatten(),
