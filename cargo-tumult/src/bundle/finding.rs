@@ -35,8 +35,12 @@ struct Description<'a> {
 pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let (id, test) = (args.id.to_string(), &token.contents.path);
     let refused = |why: &str| Error::new(format!("create {id} from `{test}`: {why}"));
-    let unsuitable =
-        || refused("it is not a test function in this workspace that takes a `Sim`; keep the run with `pin` instead");
+    let unsuitable = || {
+        refused(
+            "expected a function in this workspace with `#[tumult_sim::test]` and without `#[should_panic]`; \
+             change its attributes, or keep the run with `pin`",
+        )
+    };
     let build = Build::with(args.features.clone());
     let workspace = build.workspace()?;
     let package = workspace.package(&token.contents.package).filter(|_| token.contents.target != census::CRATE);
@@ -56,7 +60,8 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let source = TestSource::find(&before, *number as usize).ok_or_else(unsuitable)?;
     let (name, module) = (args.name.identifier(), id.to_lowercase());
     let converts = name == record.name;
-    if !converts && before.contains(&format!("fn {name}(")) {
+    let is_taken = |name: &String| *name != record.name && before.contains(&format!("fn {name}("));
+    if let Some(name) = source.new_functions(name).into_iter().find(is_taken) {
         return Err(refused(&format!("its file already has a function `{name}`; choose another name")));
     }
 

@@ -8,6 +8,7 @@ mod catalogue;
 mod finding;
 mod name;
 mod number;
+mod plain;
 mod registration;
 mod source;
 
