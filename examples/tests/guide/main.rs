@@ -2,6 +2,7 @@
 
 mod faults;
 mod migrated;
+mod overload;
 mod paid_once;
 mod payments;
 mod recovery;
