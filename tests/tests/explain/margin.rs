@@ -1,4 +1,4 @@
-//! Shrunk random faults keep a margin, and variants of a run that never end are stopped.
+//! Shrunk random faults keep a margin, a fault that a check relies on stays, and variants of a run that never end are stopped.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -65,4 +65,20 @@ fn run_without_a_fault_is_stopped_if_its_client_retries_forever() {
     });
     assert_eq!(found.plan().unwrap().len(), 1);
     assert!(MOST_ATTEMPTS.load(Ordering::Relaxed) < 1_000, "{MOST_ATTEMPTS:?}");
+}
+
+#[test]
+fn declared_fault_stays_only_if_the_check_relies_on_it() {
+    let found = explained("premise", |sim| {
+        let client = sim.client("client", || async {
+            sleep(MS(1_000)).await;
+            assert!(incarnation().0 == 1 && !tumult_sim::buggify!("loses its state"), "not recovered");
+        });
+        sim.buggify(true);
+        sim.fault(Fault::kill(client).at(MS(10)).lasting(MS(10)));
+        sim.fault(Fault::pause(client).at(MS(50)).lasting(MS(10)));
+        sim.run();
+    });
+    let kinds: Vec<_> = found.plan().unwrap().iter().map(|fault| fault.what.kind()).collect();
+    assert!(kinds == [FaultKind::Kill] && found.report().unwrap().contains("loses its state"), "{kinds:?}");
 }

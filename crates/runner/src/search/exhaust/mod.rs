@@ -220,14 +220,14 @@ impl ExhaustiveSearch<'_> {
 }
 
 /// Returns the plan of a run without the faults that a profile has drawn, which would make the verdict depend on the seed.
-fn declared_faults(run: &RunOutcome) -> Plan {
+pub(super) fn declared_faults(run: &RunOutcome) -> Plan {
     let mut declared = run.plan.clone();
     declared.retain(|fault| !fault.id.starts_with('g'));
     declared
 }
 
 /// Returns choices with which a run depends on its plan alone.
-fn plain() -> Choices {
+pub(super) fn plain() -> Choices {
     Choices {
         messages: Some(vec![]),
         latency: Drawn::Never,

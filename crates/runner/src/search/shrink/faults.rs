@@ -112,7 +112,8 @@ impl Shrinker<'_> {
         // Half of the faults first, since a coincidence of many faults may need none of them. Then one fault less;
         // where that succeeds, the next round tries one less again. Then two less.
         let ways = [(halves(&faults), SEEDS, early), (singles, SEEDS, until), (pairs(&faults), PAIR_SEEDS, until)];
-        for (fewer, seeds, until) in ways {
+        for (mut fewer, seeds, until) in ways {
+            fewer.retain(|faults| self.premises.iter().all(|premise| faults.contains(premise)));
             if self.by_another_seed(&fewer, seeds, until) {
                 self.drop_faults_again();
                 return !self.plan().is_empty();

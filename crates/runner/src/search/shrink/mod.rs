@@ -20,6 +20,7 @@ mod faults;
 mod margin;
 mod merge;
 mod plain;
+mod premises;
 mod processes;
 mod splice;
 
@@ -37,7 +38,7 @@ use super::starts::seed_of_run;
 use super::time_limit::TimeLimit;
 use tumult_base::{ChoicesInternals as _, Seed, VecMap};
 use tumult_runtime::runtime::Failure;
-use tumult_scenario::fault::Plan;
+use tumult_scenario::fault::{Plan, PlannedFault};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Maximum number of runs that a search makes to shrink one failure, however fast they are.
@@ -85,6 +86,8 @@ pub(super) struct Shrinker<'a> {
     /// The duration of the longest original fault.
     longest: Duration,
     cutoff: Cutoff,
+    /// The declared faults that stay as they are.
+    premises: Vec<PlannedFault>,
     /// Whether the margin of the faults is still to be found, for which the other steps leave time.
     awaits_margin: bool,
     /// Whether a step has lacked time.
@@ -113,6 +116,7 @@ pub(super) fn shrink(
         names: first.process_names.clone(),
         longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
         cutoff: Cutoff::generous(first),
+        premises: vec![],
         awaits_margin: true,
         is_exhausted: false,
         held: vec![],
@@ -120,6 +124,7 @@ pub(super) fn shrink(
     // Other decisions during the start-up of executables would move everything after it.
     shrinker.best.search.keeps_start_up |= first.executables.first_event > 0 && config.choices.is_default();
     let is_optional = shrinker.best.search.keeps_start_up != config.search.keeps_start_up;
+    shrinker.find_premises();
     shrinker.try_likeliest_faults();
     // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
     let best = shrinker.best.clone();
@@ -223,6 +228,7 @@ impl Shrinker<'_> {
 
     fn is_same(&self, outcome: &RunOutcome) -> bool {
         outcome.failure.as_ref().is_some_and(|f| f.signature() == self.signature)
+            && self.premises.iter().all(|premise| outcome.plan.iter().any(|fault| fault == premise))
     }
 
     /// Keeps a run if it fails in the same way.
