@@ -3,6 +3,7 @@
 //! | file in `tests/` | contents |
 //! |---|---|
 //! | `web_service.rs` | an axum service and an HTTP client, unmodified |
+//! | `coupon.rs` | a race between two handlers of an axum service |
 //! | `replicated_store.rs` | a replicated key-value store in native processes |
 //! | `durable_log.rs` | a program with threads and files that survives a power loss |
 //! | `double_charge/` | a failure mode with its fix |

@@ -57,17 +57,33 @@ struct Suspended {
     standing: Standing,
     rank: u64,
     is_patient: bool,
-    /// Whether another thread has made a conflicting access meanwhile.
-    was_overtaken: bool,
+    /// The closest conflict with another thread's access so far.
+    conflict: Option<Conflict>,
+}
+
+/// The access of a suspended thread with which that of another thread conflicts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Conflict {
+    /// An earlier operation of its task, such as a check.
+    Earlier,
+    Next,
 }
 
 impl Suspended {
     const fn new(thread: &'static Thread, point: Point, standing: Standing, draws: Draws) -> Self {
-        Self { thread, point, standing, rank: draws.rank(), is_patient: draws.is_patient(), was_overtaken: false }
+        Self { thread, point, standing, rank: draws.rank(), is_patient: draws.is_patient(), conflict: None }
     }
 
-    fn is_overtaken_by(&self, point: &Point) -> bool {
-        self.point.conflicts_with(point) || self.thread.watch.operation.borrow().is_disturbed_by(point)
+    /// Notes an access of another thread. Returns whether it is the closest conflict so far, which a report shows.
+    fn note_conflict(&mut self, point: &Point) -> bool {
+        let conflict = if self.point.conflicts_with(point) {
+            Some(Conflict::Next)
+        } else {
+            self.thread.watch.operations.borrow().are_outdated_by(point).then_some(Conflict::Earlier)
+        };
+        let is_closest = conflict > self.conflict;
+        self.conflict = self.conflict.max(conflict);
+        is_closest
     }
 }
 
@@ -162,11 +178,9 @@ impl Suspensions {
         }
         self.contest(point);
         let mut threads = self.threads.borrow_mut();
-        let mut conflicting = threads.iter_mut().filter(|other| other.is_overtaken_by(point));
-        if let Some(other) = conflicting.find(|other| !other.was_overtaken) {
-            other.was_overtaken = true;
-            conflicting.for_each(|other| other.was_overtaken = true);
-            trace(me, format_args!("overtakes {} with {}", Name(other.thread), point.action.words()));
+        let overtaken = threads.iter_mut().filter_map(|other| other.note_conflict(point).then_some(other.thread));
+        if let Some(first) = overtaken.reduce(|first, _| first) {
+            trace(me, format_args!("overtakes {} with {}", Name(first), point.action.words()));
         }
         let reacts = |other: &&mut Suspended| !other.is_patient && other.point.conflicts_with(point);
         if let Some(other) = threads.iter_mut().find(reacts).filter(|_| !self.is_any_due() && draws.hands_over()) {

@@ -24,33 +24,24 @@ pub(super) enum Part {
     Runtime,
 }
 
-/// The operation in which a thread has been last.
+/// The operations that a thread has made for tasks in its current stretch.
 #[derive(Debug, Default)]
-pub(super) struct TaskOperation {
-    /// Its address in the code of the task.
+pub(super) struct Operations {
+    /// The address of the last one in the code of its task.
     site: Option<usize>,
-    /// The memory of its points so far. The budget of the stretch limits their number.
+    /// The memory that they have used first. The budget of the stretch limits their number.
     addresses: Vec<usize>,
 }
 
-impl TaskOperation {
-    /// Notes a point, and returns whether it begins another operation.
-    fn add(&mut self, site: usize, address: usize) -> bool {
-        let is_first = self.site.replace(site) != Some(site);
-        if is_first {
-            self.addresses.clear();
-        }
-        self.addresses.push(address);
-        is_first
-    }
-
-    pub(super) fn end(&mut self) {
+impl Operations {
+    pub(super) fn clear(&mut self) {
         self.site = None;
+        self.addresses.clear();
     }
 
-    /// Returns whether another thread's access changes memory that the operation uses.
-    pub(super) fn is_disturbed_by(&self, point: &Point) -> bool {
-        self.site.is_some() && point.writes() && self.addresses.contains(&point.address)
+    /// Returns whether another thread's access changes memory that they have used.
+    pub(super) fn are_outdated_by(&self, point: &Point) -> bool {
+        point.writes() && self.addresses.contains(&point.address)
     }
 }
 
@@ -82,8 +73,12 @@ impl Tasks {
             known.push(Caller::find(point.code, point.stack));
             known.len() - 1
         });
-        let Caller { site: Some(site), is_drop, .. } = known[index] else { return Part::Runtime };
-        let is_first = me.watch.operation.borrow_mut().add(site, point.address);
-        if is_first && !is_drop { Part::Start } else { Part::Rest }
+        let Caller { site: Some(site), is_minor, .. } = known[index] else { return Part::Runtime };
+        let mut operations = me.watch.operations.borrow_mut();
+        if operations.site.replace(site) == Some(site) || is_minor {
+            return Part::Rest;
+        }
+        operations.addresses.push(point.address);
+        Part::Start
     }
 }

@@ -7,7 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::hint::black_box;
 
-use super::tasks::TaskOperation;
+use super::tasks::Operations;
 use super::{Action, Point, on_atomic};
 use crate::stalls;
 use crate::thread::Thread;
@@ -55,7 +55,7 @@ pub(crate) struct Watch {
     pub(super) has_started_thread: Cell<bool>,
     /// Whether the thread stops at its next call, because its process has ended.
     pub(super) is_ending: Cell<bool>,
-    pub(super) operation: RefCell<TaskOperation>,
+    pub(super) operations: RefCell<Operations>,
     /// Number of watched visits, by place.
     visits: RefCell<VecMap<u64, u64>>,
 }
@@ -176,7 +176,7 @@ fn may_watch(me: &Thread) {
         suspensions.update_odds(me);
         watch.renewals.set(0);
         watch.ignored.set(0);
-        watch.operation.borrow_mut().end();
+        watch.operations.borrow_mut().clear();
         watch.is_passive.set(false);
         atomics::set_watcher(Some(on_atomic));
     }

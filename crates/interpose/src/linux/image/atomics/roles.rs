@@ -17,8 +17,10 @@ use crate::linux::frames::visit_frames;
 enum Role {
     /// The code of the program's tasks, and of the libraries that hold their state.
     Task,
-    /// tokio's locks and channels.
+    /// Async locks and channels.
     Primitive,
+    /// The part of the runtime through which a task may use these, such as `timeout`.
+    Wrapper,
     /// The code that drops a value, such as the guard of a lock.
     Drop,
     /// Scheduling, I/O, logging and reference counts.
@@ -30,21 +32,44 @@ enum Role {
 /// An entry of the table has the role in this many low bits, and the offset of the function in the others.
 const ROLE_BITS: u32 = 3;
 
+/// The crates through which each request passes, although they hold no state of the program.
+const RUNTIME: [&str; 12] = [
+    "bytes",
+    "h2",
+    "httparse",
+    "hyper",
+    "hyper_util",
+    "log",
+    "memchr",
+    "mio",
+    "std_detect",
+    "tokio",
+    "tracing",
+    "tracing_core",
+];
+
 impl Role {
-    const ALL: [Self; 5] = [Self::Task, Self::Primitive, Self::Drop, Self::Runtime, Self::Workers];
+    const ALL: [Self; 6] = [Self::Task, Self::Primitive, Self::Wrapper, Self::Drop, Self::Runtime, Self::Workers];
 
     fn of_symbol(symbol: &str) -> Option<Self> {
         let has = |part| symbol.contains(part);
         match path_of(symbol)? {
             ("core", "ptr") if has("drop_in_place") => Some(Self::Drop),
             ("alloc", "sync") if has("5clone") || has("4drop") => Some(Self::Runtime),
-            ("core" | "alloc" | "std" | "lock_api" | "parking_lot" | "parking_lot_core" | "tumult_linux", _)
+            (
+                "core" | "alloc" | "std" | "lock_api" | "once_cell" | "parking_lot" | "parking_lot_core"
+                | "tumult_linux",
+                _,
+            )
             | ("tokio", "loom" | "util") => None,
-            ("tokio", "sync") => Some(Self::Primitive),
+            ("tokio", "sync") | ("futures_core" | "futures_channel", _) => Some(Self::Primitive),
+            ("tokio", "time" | "task" | "future") => Some(Self::Wrapper),
             ("tokio", "runtime") if has("multi_thread6worker") => Some(Self::Workers),
             // Optimisation inlines the future of a task into these functions.
             ("tokio", "runtime") if has("7runtime4task") && has("4poll") => Some(Self::Task),
-            ("tokio" | "mio" | "bytes" | "hyper" | "h2" | "log" | "tracing" | "tracing_core", _) => Some(Self::Runtime),
+            (package, module) if RUNTIME.contains(&package) || (package, module) == ("axum", "serve") => {
+                Some(Self::Runtime)
+            }
             _ => Some(Self::Task),
         }
     }
@@ -67,8 +92,8 @@ pub fn is_called_for_workers() -> bool {
 pub struct Caller {
     /// The address in the code of a task that has led to the operation. `None` if the runtime makes it for itself.
     pub site: Option<usize>,
-    /// Whether a value is being dropped there.
-    pub is_drop: bool,
+    /// Whether a value is being dropped there, or the code probably belongs to the runtime.
+    pub is_minor: bool,
     /// The return addresses that lead there, innermost first, each after its distance from the stack pointer.
     path: Vec<(usize, usize)>,
 }
@@ -87,10 +112,11 @@ impl Caller {
             match (pointer >= stack).then(|| Role::of_function(table, start)).flatten() {
                 Some(Role::Task) => caller.site = Some(code),
                 Some(Role::Primitive) => is_primitive = true,
-                Some(Role::Drop) => caller.is_drop = true,
-                // A task may use a lock through a function of the runtime, such as `timeout`.
-                Some(Role::Runtime) => return !is_primitive,
-                Some(Role::Workers) => return true,
+                Some(Role::Drop) => caller.is_minor = true,
+                // Optimisation may have inlined a handler into its framework.
+                Some(Role::Runtime) if is_primitive => (caller.site, caller.is_minor) = (Some(code), true),
+                Some(Role::Wrapper) => return !is_primitive,
+                Some(Role::Runtime | Role::Workers) => return true,
                 None => {}
             }
             caller.site.is_some()
