@@ -361,6 +361,7 @@ impl Sim {
     /// day.
     pub fn time_limit(&mut self, limit: Duration) {
         self.config.time_limit = limit;
+        self.snapshots.declared_time_limit = Some(limit);
     }
 
     /// Sets whether [`buggify!`](crate::buggify) sites may fire from now on.

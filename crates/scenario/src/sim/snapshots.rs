@@ -31,6 +31,8 @@ pub(super) struct SnapshotState {
     /// `None` if the run cannot take a snapshot.
     pub(super) resume: Option<Resume>,
     pub(super) taken: Option<Result<Snapshot, String>>,
+    /// The limit that the test has set, which also overrides that of a continued run.
+    pub(super) declared_time_limit: Option<Duration>,
     /// The estimated CPU time of the executables at the snapshot from which the run continues.
     saved_time: Duration,
     /// The same at the end of the start-up.
@@ -156,7 +158,8 @@ impl Sim {
 
     /// Becomes the run with these settings, whose [past](super::common_past) up to `position` is that of this one.
     fn continue_as(&mut self, config: SimConfig, position: Position) {
-        let former = std::mem::replace(&mut self.config, config);
+        let time_limit = self.snapshots.declared_time_limit.unwrap_or(config.time_limit);
+        let former = std::mem::replace(&mut self.config, SimConfig { time_limit, ..config });
         if former.choices.branch != self.config.choices.branch {
             self.run.world.borrow_mut().plan_branch(self.config.choices.branch);
         }

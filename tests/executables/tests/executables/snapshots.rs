@@ -63,6 +63,16 @@ fn each_kind_of_memory_continues_from_drawn_moments() {
 }
 
 #[test]
+fn time_limit_of_the_test_also_ends_a_continued_run() {
+    assert_equal_from_drawn_moments(|sim| {
+        sim.process("server", server());
+        sim.client("client", || time::sleep(20 * STEP));
+        sim.time_limit(10 * STEP);
+        drop(sim.try_run());
+    });
+}
+
+#[test]
 fn snapshots_need_no_call_that_containers_forbid() {
     container::forbid(&container::FORBIDDEN);
     assert_equal_from_drawn_moments(stateful_under_faults);
