@@ -88,7 +88,7 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("no probe", &[LOAD], Warns("idle-checks"), "`recovery_target` measures nothing"),
     ("early fault", &[LOAD], Warns("idle-checks"), "all faults precede DURING"),
     ("no reads", &[HISTORY], Warns("idle-checks"), "record both writes and reads"),
-    ("no answers", &[GOODPUT], Warns("idle-checks"), "`goodput_recovers` compared nothing"),
+    ("no answers", &[GOODPUT], Warns("slow-recoveries"), "too few requests were made or `done`"),
     ("no time", &[HISTORY], Warns("unused-faults"), "it had nothing to lose"),
     ("gentler trigger", &[PREVENT], Warns("different-triggers"), "differs without the guard"),
     ("unguarded fault", &[PREVENT], Warns("different-triggers"), "without the guard declares `pause`"),

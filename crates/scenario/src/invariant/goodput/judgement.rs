@@ -21,7 +21,7 @@ pub(super) enum Judgement {
     Recovered,
     /// Nothing looks wrong, but there were too few requests to tell.
     Unknown,
-    /// The load looks degraded, but that may be chance.
+    /// The load looks degraded, but that may be chance, or the clients may have stopped on purpose.
     Doubtful,
     Degraded,
     /// No request of the whole run was done, so the faults need not be the cause.
@@ -38,9 +38,9 @@ impl Judgement {
         if is_idle && history.has_waiting_client() {
             return Self::Stalled;
         }
-        // The system did not work before the faults either, or the clients do not call `done`.
+        // The system may not have worked before the faults either, or the clients do not call `done`.
         if before.requests >= REQUESTS_MIN && !history.has_answer() {
-            return Self::Unknown;
+            return Self::Doubtful;
         }
         // A recent request may still get its answer. The limit keeps one very slow answer from excusing all others.
         let slowest = history.slowest_answer(&late).min(late.end.saturating_since(late.start) / 2);
@@ -62,7 +62,7 @@ impl Judgement {
         let is_amplified = fresh.ratio() * AMPLIFICATION_MAX <= usually_fresh.ratio();
         if is_low && usually_served.differs_from(served) || is_amplified && usually_fresh.differs_from(fresh) {
             if history.has_answer() { Self::Degraded } else { Self::NeverServed }
-        } else if is_low || is_amplified || is_idle && history.ends_without_answer() {
+        } else if is_low || is_amplified || is_idle && (has_baseline || history.ends_without_answer()) {
             Self::Doubtful
         } else if served.good >= REQUESTS_MIN && (before.answers >= REQUESTS_MIN || served.ratio() >= GOODPUT_SHARE_MIN)
         {

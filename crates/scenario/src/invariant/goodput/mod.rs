@@ -118,7 +118,7 @@ impl Load {
             // Other seeds that recover must not hide this one.
             Some((goodput, Judgement::Doubtful)) => {
                 return ledger.miss(Obligation::RecoveryTime, NAME, &|| {
-                    format!("the load may not have recovered ({goodput}), but too few requests show it; {FIX}")
+                    format!("the load may not have recovered ({goodput}), but too few requests were made or `done` to prove it; {FIX}")
                 });
             }
             Some(_) => {
