@@ -105,8 +105,7 @@ impl Record {
             share: Option<String>,
             features: Option<String>,
             seeds_left: Option<u64>,
-            #[serde(default)]
-            counts_runs: bool,
+            counts_runs: Option<bool>,
             progress: Option<Progress>,
             verdict: Option<Verdict>,
             #[serde(default)]
@@ -145,6 +144,9 @@ impl Record {
         }
         let share = share
             .map(|text| Share::parse(&text).ok_or_else(|| damaged(&format_args!("`{text}` is not a valid shard"))));
+        // Version 0.1.4 lacks the field, and wrote a progress only for seeds. Earlier ones wrote no invocation.
+        let counts_runs =
+            counts_runs.unwrap_or(progress.is_none() && invocation.is_some() && verdict.is_none() && summary.seeds > 1);
         Ok(Self {
             summary,
             share: share.transpose()?,

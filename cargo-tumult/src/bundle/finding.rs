@@ -60,7 +60,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let source = TestSource::find(&before, *number as usize).ok_or_else(unsuitable)?;
     let (name, module) = (args.name.identifier(), id.to_lowercase());
     let converts = name == record.name;
-    let is_taken = |name: &String| *name != record.name && before.contains(&format!("fn {name}("));
+    let is_taken = |name: &String| !(converts && *name == record.name) && before.contains(&format!("fn {name}("));
     if let Some(name) = source.new_functions(name).into_iter().find(is_taken) {
         return Err(refused(&format!("its file already has a function `{name}`; choose another name")));
     }

@@ -22,7 +22,7 @@ fn search_of_requests_is_named_in_the_advice_and_counts_runs() {
             &[("TUMULT_OUT", folder.path().to_str().unwrap()), ("TUMULT_EXPLAIN", "10m"), more],
         );
         let summary = std::fs::read_to_string(folder.path().join("tumult-tests/requests-planted_nap/summary.json"));
-        (text.contains(" --search requests --instrument`"), summary.unwrap().contains("counts_runs"))
+        (text.contains(" --search requests --instrument`"), summary.unwrap().contains("\"counts_runs\": true"))
     };
     assert_eq!(run(("TUMULT_SEARCH", "requests")), (cfg!(all(target_os = "linux", target_arch = "x86_64")), true));
     assert_eq!(run(("TUMULT_SEEDS", "2")), (false, false));

@@ -123,7 +123,9 @@ pub(super) fn record_allowed_symptoms(ledger: &mut Ledger, symptoms: Symptoms) {
 
 /// Records a symptom that only a checker can report, if the scenario has none.
 pub(super) fn record_checker(ledger: &mut Ledger, symptoms: &[&str]) {
-    let needs_checker = |text: &&str| ["INV_", "linearizable", "serializable"].iter().any(|word| text.contains(word));
+    let is_id = |text: &str| text.contains('_') && !text.contains(char::is_lowercase);
+    let needs_checker =
+        |text: &&str| is_id(text) || ["INV_", "linearizable", "serializable"].iter().any(|word| text.contains(word));
     if !symptoms.is_empty() && symptoms.iter().all(needs_checker) && ledger.counts(Obligation::Check).next().is_none() {
         ledger
             .miss(Obligation::Check, "", &|| format!("the scenario has no check that could report `{}`", symptoms[0]));

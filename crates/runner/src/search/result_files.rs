@@ -99,7 +99,6 @@ pub(super) struct Extras<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) seeds_left: Option<u64>,
     /// Whether the summary counts the runs of an exhaustive search instead of seeds.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) counts_runs: bool,
     /// Only a search of numbered seeds has it.
     #[serde(skip_serializing_if = "Option::is_none")]
