@@ -45,7 +45,7 @@ impl Operations {
     }
 }
 
-/// What is known about the tasks of a machine.
+/// The tokio tasks of a machine.
 #[derive(Debug, Default)]
 pub(super) struct Tasks {
     /// Whether tokio has started a worker thread.
