@@ -1,10 +1,13 @@
 //! Shrunk random faults keep a margin, a fault that a check relies on stays, and variants of a run that never end are stopped.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tumult_sim::fault::{FaultKind, Profile, When};
 use tumult_sim::process::{incarnation, random_below};
+use tumult_sim::task::spawn;
 use tumult_sim::time::{Instant, sleep};
 use tumult_sim::{Fault, Sim};
 
@@ -72,13 +75,16 @@ fn declared_fault_stays_only_if_the_check_relies_on_it() {
     let found = explained("premise", |sim| {
         let client = sim.client("client", || async {
             sleep(MS(1_000)).await;
-            assert!(incarnation().0 == 1 && !tumult_sim::buggify!("loses its state"), "not recovered");
+            let is_loaded = Rc::new(Cell::new(false));
+            let flag = Rc::clone(&is_loaded);
+            drop(spawn(async move { flag.set(true) }));
+            spawn(async {}).await.unwrap();
+            assert!(incarnation().0 == 1 && is_loaded.get(), "not recovered");
         });
-        sim.buggify(true);
         sim.fault(Fault::kill(client).at(MS(10)).lasting(MS(10)));
         sim.fault(Fault::pause(client).at(MS(50)).lasting(MS(10)));
         sim.run();
     });
     let kinds: Vec<_> = found.plan().unwrap().iter().map(|fault| fault.what.kind()).collect();
-    assert!(kinds == [FaultKind::Kill] && found.report().unwrap().contains("loses its state"), "{kinds:?}");
+    assert!(kinds == [FaultKind::Kill] && found.report().unwrap().contains("order of tasks random"), "{kinds:?}");
 }
