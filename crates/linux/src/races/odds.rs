@@ -13,7 +13,7 @@ use tumult_base::{Counter, scale_draw};
 const RARITIES: [Option<u64>; 8] = [None, Some(2), Some(4), Some(4), Some(8), Some(8), Some(16), Some(32)];
 /// The same numbers for the parts of a task's operations, if suspensions are confined to these.
 const START_RARITY: u64 = 2;
-const REST_RARITY: u64 = 32;
+const REMAINDER_RARITY: u64 = 32;
 /// Later visits of a place are less likely in proportion to their number, down to the visit with the second number. So a
 /// loop counts about as much as a few places.
 const FULL_VISITS: u64 = 4;
@@ -56,8 +56,8 @@ impl Odds {
         Self { has_tasks: self.has_tasks, ..Self::new(self.draws.below(salt), are_positive, seeks_overlap) }
     }
 
-    /// Returns the odds for the branch of a run that has this `salt`.
-    pub(super) const fn updated(self, salt: u64, has_tasks: bool) -> Self {
+    /// Returns the odds for the branch of a run that has this `salt`, in which tokio may have started workers.
+    pub(super) const fn for_branch(self, salt: u64, has_tasks: bool) -> Self {
         Self { salt, has_tasks, ..self }
     }
 
@@ -88,7 +88,7 @@ impl Odds {
         let draws = self.at(place, visit);
         let rarity = match part {
             Part::Start => Some(START_RARITY),
-            Part::Rest => Some(REST_RARITY),
+            Part::Remainder => Some(REMAINDER_RARITY),
             Part::Runtime => None,
         };
         Draws { of_rank: draws.of_place.below(visit << 16 | u64::from(thread)), rarity, ..draws }

@@ -119,7 +119,7 @@ impl Suspensions {
         runtime::with(|w| {
             let name = &w.processes.get(me.process.id).name;
             let has_tasks = self.tasks.have_workers.get() && w.sites.allows_any(TASK_SUSPENSION, name);
-            self.odds.update(|odds| odds.updated(w.sites.salt, has_tasks));
+            self.odds.update(|odds| odds.for_branch(w.sites.salt, has_tasks));
         });
     }
 
@@ -178,8 +178,13 @@ impl Suspensions {
         }
         self.contest(point);
         let mut threads = self.threads.borrow_mut();
-        let overtaken = threads.iter_mut().filter_map(|other| other.note_conflict(point).then_some(other.thread));
-        if let Some(first) = overtaken.reduce(|first, _| first) {
+        let mut first_overtaken = None;
+        for other in threads.iter_mut() {
+            if other.note_conflict(point) {
+                first_overtaken.get_or_insert(other.thread);
+            }
+        }
+        if let Some(first) = first_overtaken {
             trace(me, format_args!("overtakes {} with {}", Name(first), point.action.words()));
         }
         let reacts = |other: &&mut Suspended| !other.is_patient && other.point.conflicts_with(point);

@@ -19,7 +19,7 @@ pub(super) enum Part {
     /// The first point of an operation. Most races need a switch there.
     Start,
     /// Another point of an operation, or the release of a lock.
-    Rest,
+    Remainder,
     /// The point belongs to no such operation.
     Runtime,
 }
@@ -65,7 +65,7 @@ impl Tasks {
     /// Returns the part that the calling thread's next point plays.
     pub(super) fn part_of(&self, me: &Thread, point: &Point) -> Part {
         // The stack of an executable or of a coroutine cannot be examined.
-        let Some(depth) = me.watch.depth_of(point) else { return Part::Rest };
+        let Some(depth) = me.watch.depth_of(point) else { return Part::Remainder };
         let mut all = self.callers.borrow_mut();
         let known = all.get_or_insert((depth, point.code), vec![]);
         // SAFETY: the point is on this thread's stack, at the depth of these callers.
@@ -76,7 +76,7 @@ impl Tasks {
         let Caller { site: Some(site), is_minor, .. } = known[index] else { return Part::Runtime };
         let mut operations = me.watch.operations.borrow_mut();
         if operations.site.replace(site) == Some(site) || is_minor {
-            return Part::Rest;
+            return Part::Remainder;
         }
         operations.addresses.push(point.address);
         Part::Start

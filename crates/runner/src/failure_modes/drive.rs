@@ -1,7 +1,7 @@
 //! Runs the tests of failure modes.
 
 use super::{FailureMode, ModeOptions, harness, rules};
-use crate::search::{Check, Claim, Found, Mode, Name, PassedRun, Session, Status, Subject, Symptoms, TestKind};
+use crate::search::{Check, Claim, Found, Mode, Name, Owner, PassedRun, Session, Status, Subject, Symptoms, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::FailureInternals as _;
@@ -20,13 +20,13 @@ pub fn run_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind
 
 #[track_caller]
 fn run_under(name: Name, mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
-    match Claim::of(&mode.subject(kind), name) {
-        Ok(claim) => {
+    match Claim::request(&mode.subject(kind), name) {
+        Owner::This(claim) => {
             run_test_of(mode, options, kind, None);
             claim.pass();
         }
-        Err(Status::Passed) => {}
-        Err(Status::Failed) => {
+        Owner::Other(Status::Passed) => {}
+        Owner::Other(Status::Failed) => {
             let function = if name == Name::First { format!("{}::", mode.name) } else { String::new() };
             eprintln!(
                 "this test has failed under its other name: see `{}::{function}{}`",

@@ -280,8 +280,9 @@ impl RunView<'_> {
             Kind::Point => (own, step_of(r).map_or_else(|| format!("reaches `{}`", text()), str::to_owned)),
             Kind::Draw => (own, format!("draws {}", payload(r.bytes))),
             Kind::Observe => {
-                let state = self.recording.state(r.a_high()).unwrap_or("an unnamed state");
-                (self.name(r.a_low()), format!("updates `{state}`"))
+                // Only the states of tumult's own liveness checks have no name.
+                let update = self.recording.state(r.a_high()).map(|state| format!("updates `{state}`"));
+                (self.name(r.a_low()), update.unwrap_or_else(|| "records its progress".to_owned()))
             }
             Kind::Violation => ("", format!("** {} **", text().lines().next().unwrap_or_default())),
             Kind::Phase => {

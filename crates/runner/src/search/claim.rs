@@ -38,23 +38,28 @@ enum Store {
 #[derive(Debug)]
 pub(crate) struct Claim(Store, Execution);
 
+/// The name that runs a test.
+#[derive(Debug)]
+pub(crate) enum Owner {
+    This(Claim),
+    /// The other name has run it, with this result.
+    Other(Status),
+}
+
 impl Claim {
     /// Waits while the test runs under its other name.
-    ///
-    /// # Errors
-    /// Returns the result of the other name, if that has run the test.
-    pub(crate) fn of(subject: &Subject, name: Name) -> Result<Self, Status> {
+    pub(crate) fn request(subject: &Subject, name: Name) -> Owner {
         // The parent of a worker holds the lock.
         let attempt = attempt_of_nextest().filter(|_| !worker::is_worker());
         // Without the file, both names run the test.
         let file = attempt.as_ref().and_then(|_| Store::in_file(subject).ok());
         let mut store = file.unwrap_or_else(|| Store::in_memory(subject));
         if let Some(other) = store.read().filter(|it| it.attempt == attempt && it.name != name) {
-            return Err(other.status);
+            return Owner::Other(other.status);
         }
         let execution = Execution { attempt, name, status: Status::Failed };
         store.write(execution.clone());
-        Ok(Self(store, execution))
+        Owner::This(Self(store, execution))
     }
 
     /// Records that the test has passed.
