@@ -11,7 +11,7 @@ use super::*;
 
 /// Returns the `.disk` files of the entries of the cache whose key contains `marker`.
 fn entries(marker: &str) -> Vec<PathBuf> {
-    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("tumult/prepared");
+    let cache = Path::new(env!("TUMULT_CACHE")).join("prepared");
     let paths = cache.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path());
     let has_marker =
         |path: &PathBuf| fs::read(path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(marker));

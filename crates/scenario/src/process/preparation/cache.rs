@@ -1,4 +1,4 @@
-//! The cache of prepared disks, in the target folder.
+//! The cache of prepared disks, which all projects of a user share. It lies outside the artifacts, which CI uploads.
 //!
 //! An entry has three files. The `.disk` file is a snapshot, which runs map into memory and never copy. The `.inputs`
 //! file has a checksum, and contains the key and the [`Stamp`]s of the snapshot and of the real files that the steps have
@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::hash::{Hash as _, Hasher as _};
 use std::io::{self, BufWriter, Write as _};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -19,8 +20,10 @@ use tumult_base::collections::StableHasher;
 use tumult_executables::real_files::{self, Inputs, Stamp};
 use tumult_kernel::disk::{Snapshot, SnapshotInternals as _};
 
-/// Above this total size of the snapshots in bytes, the oldest ones are removed.
-const SIZE_MAX: u64 = 4 << 30;
+const FOLDER: &str = "prepared";
+/// Above this total size of the snapshots in bytes, those that were locked longest ago are removed. A step locks
+/// all earlier ones, so a first step that many preparations share stays.
+const SIZE_MAX: u64 = 2 << 30;
 
 /// The snapshots that this process has mapped. They stay, because disks of any run may refer to them.
 static MAPPED: Mutex<BTreeMap<Stamp, &'static Snapshot>> = Mutex::new(BTreeMap::new());
@@ -48,9 +51,7 @@ struct Manifest {
 
 impl Entry {
     pub(super) fn new(key: String) -> Self {
-        // Cargo runs tests in the folder of their package.
-        let folder = output_folder(std::env::current_exe().ok().as_deref(), Path::new("."));
-        Self { path: folder.join(format!("prepared/{:016x}", checksum(key.as_bytes()))), key }
+        Self { path: folder().join(format!("{:016x}", checksum(key.as_bytes()))), key }
     }
 
     /// Returns the content, unless it is missing, damaged or outdated.
@@ -73,16 +74,20 @@ impl Entry {
     ) -> Result<Cached, String> {
         let folder = self.path.parent().expect("an entry is in a folder");
         let unusable = |error: io::Error| {
-            format!("cannot use the cache `{}`: {error}; make it writable, or delete it", folder.display())
+            format!("cannot use the cache `{}`: {error}; set TUMULT_CACHE to a writable directory", folder.display())
         };
-        let lock = fs::create_dir_all(folder).and_then(|()| File::create(self.path.with_extension("lock")));
+        let lock = create_private(folder).and_then(|()| File::create(self.path.with_extension("lock")));
         let _lock = lock.and_then(|file| file.lock().map(|()| file)).map_err(unusable)?;
         if let Some(cached) = self.load() {
             return Ok(cached);
         }
         let (snapshot, inputs) = make()?;
-        remove_oldest(folder);
-        Ok(Cached { disk: self.store(&snapshot, &inputs).map_err(unusable)?, inputs })
+        remove_oldest(folder, SIZE_MAX);
+        let stored =
+            self.store(&snapshot, &inputs).inspect_err(|_| _ = fs::remove_file(self.path.with_extension("tmp")));
+        // Earlier releases kept the cache here.
+        remove_oldest(&artifacts().join(FOLDER), 0);
+        Ok(Cached { disk: stored.map_err(unusable)?, inputs })
     }
 
     /// Writes both files, and returns the stored snapshot. The caller holds the lock.
@@ -105,6 +110,28 @@ impl Entry {
     }
 }
 
+/// Returns the folder of the entries: in `TUMULT_CACHE`, in the user's cache, or without a writable one beside the artifacts.
+#[expect(clippy::disallowed_methods, reason = "the place of the cache does not affect a run")]
+fn folder() -> PathBuf {
+    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let of_user = || {
+        let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")))?.join("tumult");
+        (cache.join(FOLDER).is_dir() || create_private(&cache.join(FOLDER)).is_ok()).then_some(cache)
+    };
+    variable("TUMULT_CACHE").or_else(of_user).unwrap_or_else(|| artifacts().with_file_name("tumult-cache")).join(FOLDER)
+}
+
+fn artifacts() -> PathBuf {
+    // Cargo runs tests in the folder of their package.
+    output_folder(std::env::current_exe().ok().as_deref(), Path::new("."))
+}
+
+/// Creates a folder that only this user can read, because disks contain passwords.
+fn create_private(folder: &Path) -> io::Result<()> {
+    folder.parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)
+}
+
 /// Returns the snapshot in a `.disk` file, which has this stamp.
 fn map(file: &File, stamp: Stamp) -> io::Result<&'static Snapshot> {
     let mut mapped = MAPPED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -121,19 +148,44 @@ fn checksum(bytes: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// Keeps the cache below its maximum size. Errors are ignored, as other processes remove files too.
-fn remove_oldest(folder: &Path) {
+/// Keeps the cache below a size. Errors are ignored, as other processes remove files too.
+fn remove_oldest(folder: &Path, size_max: u64) {
     let paths = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
     let snapshots = paths.filter(|path| path.extension().is_some_and(|extension| extension == "disk"));
-    let describe = |path: PathBuf| path.metadata().and_then(|file| Ok((file.modified()?, file.len(), path))).ok();
+    let describe = |path: PathBuf| {
+        let locked = path.with_extension("lock").metadata().and_then(|lock| lock.modified()).ok();
+        Some((locked, path.metadata().ok()?.len(), path))
+    };
     let mut snapshots: Vec<_> = snapshots.filter_map(describe).collect();
     snapshots.sort();
     let mut size = 0;
     for (_, len, path) in snapshots.into_iter().rev() {
         size += len;
-        if size > SIZE_MAX {
+        if size > size_max {
             _ = fs::remove_file(path.with_extension("inputs"));
             _ = fs::remove_file(path);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, SystemTime};
+
+    use super::*;
+
+    #[test]
+    fn entries_that_were_locked_longest_ago_are_removed_beyond_the_size() {
+        let folder = artifacts().with_file_name("tmp/evicted");
+        create_private(&folder).unwrap();
+        let disks = [3, 1, 2].map(|locked| {
+            let disk = folder.join(format!("{locked}.disk"));
+            fs::write(&disk, [0; 10]).unwrap();
+            let lock = File::create(disk.with_extension("lock")).unwrap();
+            lock.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(locked)).unwrap();
+            disk
+        });
+        remove_oldest(&folder, 25);
+        assert_eq!(disks.map(|disk| disk.exists()), [true, false, true]);
     }
 }
