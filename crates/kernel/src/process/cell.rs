@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Descriptors, OutputWatch, SlowThreads};
+use super::{Descriptors, OutputWatch, RestartPolicy, SlowThreads};
 use crate::task::{NO_TASKS, TaskId, Waiter};
 use crate::time::Clock;
 use crate::trace::NO_EVENT;
@@ -126,25 +126,8 @@ pub struct Process {
     pub restart_policy: Option<RestartPolicy>,
     /// The time of that start.
     pub(crate) restarts_at: Option<Time>,
-}
-
-/// The rule by which a service manager starts a process again. After a fault, the end of that fault does.
-#[derive(Clone, Copy, Debug)]
-pub struct RestartPolicy {
-    /// The time between the end and the start.
-    pub delay: std::time::Duration,
-    /// Whether a process that has succeeded starts again too.
-    pub follows_success: bool,
-}
-
-impl RestartPolicy {
-    pub(crate) const fn applies_to(self, exit: Exit) -> bool {
-        match exit {
-            Exit::Finished => self.follows_success,
-            Exit::Exited(_) | Exit::Aborted | Exit::Panicked | Exit::OutOfMemory => true,
-            Exit::Killed | Exit::PowerLost => false,
-        }
-    }
+    /// Whether such a start has exceeded the limit of the policy, or without one that of systemd.
+    pub has_exceeded_start_limit: bool,
 }
 
 impl Process {
@@ -266,6 +249,7 @@ impl Processes {
             grace_until: None,
             restart_policy: None,
             restarts_at: None,
+            has_exceeded_start_limit: false,
         });
         Ok(id)
     }

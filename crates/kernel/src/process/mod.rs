@@ -3,11 +3,13 @@
 mod cell;
 mod descriptors;
 mod output;
+mod restart;
 mod slow_threads;
 
 pub use cell::Exit;
-pub use cell::{IncarnationSpan, Process, Processes, Release, RestartPolicy, State};
+pub use cell::{IncarnationSpan, Process, Processes, Release, State};
 pub use descriptors::Descriptors;
 pub use output::OutputWatch;
+pub use restart::{RestartPolicy, StartLimit};
 pub(crate) use slow_threads::StallOdds;
 pub use slow_threads::{SlowThreads, StallPlace};

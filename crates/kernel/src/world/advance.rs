@@ -109,7 +109,7 @@ impl World {
                 let id = ProcessId(process);
                 if self.processes.get(id).restarts_at == Some(at) {
                     self.core.set_cause(self.processes.get(id).changed);
-                    self.restart(id);
+                    self.restart_within_limit(id);
                 }
             }
             Pending::Grace(process) => {

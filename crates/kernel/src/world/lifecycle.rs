@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::World;
-use crate::process::{Exit, Process, State};
+use crate::process::{Exit, IncarnationSpan, Process, StartLimit, State};
 use crate::task::{EndReason, NO_TASKS, TaskId};
 use crate::time::{Clock, Pending};
 use crate::trace::{Kind, Record};
@@ -61,6 +61,22 @@ impl World {
         self.note_change(id, ProcessEvent::Started);
         self.core.deferred.starts.push(id);
         self.core.deferred.agenda.defer();
+    }
+
+    /// Restarts a process for its restart policy, unless it has started too often since its machine last booted.
+    pub(super) fn restart_within_limit(&mut self, id: ProcessId) {
+        let limit = self.processes.get(id).restart_policy.and_then(|policy| policy.limit);
+        let is_power_loss = |it: &IncarnationSpan| it.process == id && matches!(it.end, Some((_, Exit::PowerLost)));
+        let since_boot = self.processes.ended_incarnations().rsplit(is_power_loss).next().unwrap_or_default();
+        let starts = since_boot.iter().filter(|it| it.process == id).map(|it| it.from).chain([self.core.now]);
+        let is_exceeded = limit.unwrap_or(StartLimit::SYSTEMD).refuses_last(starts);
+        self.processes.get_mut(id).has_exceeded_start_limit |= is_exceeded;
+        if let Some(limit) = limit.filter(|_| is_exceeded) {
+            let (word, text) = (self.core.pair(id.0, 0), format!("stays down after {limit}"));
+            self.core.trace.note(self.core.now, Kind::Note, word, 0, text.as_bytes());
+        } else {
+            self.restart(id);
+        }
     }
 
     pub(super) fn note_change(&mut self, id: ProcessId, event: ProcessEvent) {

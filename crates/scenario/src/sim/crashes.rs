@@ -6,7 +6,7 @@ use super::Sim;
 use crate::fault::{Category, FaultKind, Outcome};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{ProcessId, Time};
-use tumult_kernel::process::{Exit, RestartPolicy};
+use tumult_kernel::process::{Exit, RestartPolicy, StartLimit};
 use tumult_runtime::runtime::incidents::{Death, Manner, may_be_detached};
 
 /// The time that a server may take to react to a fault that has ended. After a longer fault, it may take as long as that lasted.
@@ -101,6 +101,9 @@ impl Sim {
     fn record_crash_loops(&self, ledger: &mut Ledger, faults: &[Outcome]) {
         let world = self.run.world.borrow();
         for (id, server) in world.processes.iter().filter(|(_, it)| it.restart_policy.is_some()) {
+            if server.has_exceeded_start_limit {
+                record_start_limit(ledger, &server.name, server.restart_policy.and_then(|it| it.limit));
+            }
             let calm = faults.iter().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(Time::MAX);
             let mut deaths = self.crashes_of_servers();
             deaths.retain(|it| it.process == id && !it.is_of_child && it.since >= calm);
@@ -182,6 +185,16 @@ impl Sim {
             Some(Death { process: span.process, is_of_child: false, at, since: span.from, what, manner })
         });
         ends.collect()
+    }
+}
+
+/// Records a server that has started more often than its `limit` allows, or without one that of systemd.
+fn record_start_limit(ledger: &mut Ledger, name: &str, limit: Option<StartLimit>) {
+    if let Some(limit) = limit {
+        ledger.miss(Obligation::Server, name, &|| format!("{name} stayed down after {limit}, its `restart_limit`"));
+    } else {
+        let text = format!("a `restart_limit` for {name} (systemd would give up after {})", StartLimit::SYSTEMD);
+        ledger.meet(Obligation::Omissions, &text, 1);
     }
 }
 

@@ -34,9 +34,11 @@ impl Sim {
         let first_fault = self.hooks.injector.borrow().outcomes().iter().filter_map(|fault| fault.injected_at).min();
         for server in servers {
             let (name, now) = (self.name(server), self.now());
-            let (is_alive, started) = {
+            let (is_alive, started, exceeded_limit) = {
                 let world = self.run.world.borrow();
-                (world.processes.get(server).is_alive(), world.processes.get(server).since)
+                let process = world.processes.get(server);
+                let limit = process.restart_policy.and_then(|policy| policy.limit);
+                (process.is_alive(), process.since, limit.filter(|_| process.has_exceeded_start_limit))
             };
             let output = |since| self.run.executables.borrow().describe_relevant_output(server, &name, since);
             let silence = silent.get(&server.0).filter(|since| is_alive && **since + SILENCE <= now);
@@ -46,6 +48,9 @@ impl Sim {
                     states.stuck.push(format!("{name} is not ready; its state at {now}:"));
                     states.stuck.extend(self.describe_threads(server));
                 }
+            } else if let Some(limit) = exceeded_limit.filter(|_| !is_alive) {
+                states.stuck.push(format!("{name} stays down after {limit}, its `restart_limit`"));
+                states.output.extend(output(started));
             } else if let Some(since) = silence {
                 states.stuck.push(format!("{name} has answered no client since {since}; its state at {now}:"));
                 states.stuck.extend(output(started).iter().map(|line| format!("  {}", line.trim_start())));

@@ -5,10 +5,11 @@ use std::time::Duration;
 use tumult_scenario::fault::ConditionInternals as _;
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
-use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, Restart, When, keyed};
+use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
 use super::placeholders::{self, Capture, Number, Placeholders};
 use super::problem::Problem;
 use super::request::sample_captures;
+use super::restart::Restart;
 use super::servers::{Server, ServerKind};
 use super::{consistency, failure_mode, invariants, jobs};
 
@@ -158,9 +159,11 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
         format!("{key}.restart"),
         "the command is `one_off`; remove one of these keys",
     )?;
-    if let Some(delay) = machine.restart_delay {
-        require(restarts, format!("{key}.restart_delay"), "the command is never restarted; add `restart`")?;
-        is_positive(delay.0, format!("{key}.restart_delay"))?;
+    let within = machine.restart_limit.map(|limit| limit.within);
+    for (name, span) in [("restart_delay", machine.restart_delay), ("restart_limit.within", within)] {
+        let Some(span) = span else { continue };
+        require(restarts, format!("{key}.{name}"), "the command is never restarted; add `restart`")?;
+        is_positive(span.0, format!("{key}.{name}"))?;
     }
     if let Some(ready) = &machine.ready {
         let has_condition =

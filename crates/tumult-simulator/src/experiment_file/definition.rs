@@ -15,6 +15,7 @@ use super::jobs::Delivery;
 use super::login::Login;
 use super::placeholders::{Capture, Placeholders};
 use super::random_faults::RandomFaults;
+use super::restart::{Restart, RestartLimit};
 use super::servers::Server;
 use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
@@ -277,20 +278,7 @@ pub(super) struct Machine {
     pub(super) restart: Restart,
     /// The delay before an automatic restart. Default: 1 s.
     pub(super) restart_delay: Option<Span>,
-}
-
-/// The restart policy for a command that exits. Default: `no`.
-#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(rename_all = "kebab-case")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) enum Restart {
-    /// Never restart.
-    #[default]
-    No,
-    /// Restart if the command exits with an error or is killed by a signal.
-    OnFailure,
-    /// Always restart.
-    Always,
+    pub(super) restart_limit: Option<RestartLimit>,
 }
 
 /// The conditions under which a machine is ready. Each must have held at least once.

@@ -37,6 +37,7 @@ mod random_faults;
 mod read_back;
 mod real_files;
 mod request;
+mod restart;
 mod results;
 mod s3;
 mod servers;

@@ -7,7 +7,8 @@ use tumult_runtime::runtime::incidents::Death;
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Cause, Invariant, Sim, Surprise, Time, Verdict, violated};
 
-use super::definition::{Definition, Restart};
+use super::definition::Definition;
+use super::restart::Restart;
 use tumult_scenario::sim::SimInternals as _;
 
 /// The invariant of the descriptions that [`forbidden`] returns.

@@ -2,23 +2,20 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::rc::Rc;
-use std::time::Duration;
 
 use tumult_base::judge::Obligation;
-use tumult_kernel::process::{Exit, RestartPolicy, State};
+use tumult_kernel::process::{Exit, State};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::Servers;
 use tumult_sim::process::{self, Command};
 use tumult_sim::{Cause, Fault, Process, Sim, Time};
 
 use super::check::parse_fault;
-use super::definition::{Definition, Machine, Restart};
+use super::definition::{Definition, Machine};
 use super::placeholders::Placeholders;
 use super::settings::Realism;
-use super::surprises;
 use super::values::Words;
-
-const RESTART_DELAY: Duration = Duration::from_secs(1);
+use super::{restart, surprises};
 
 /// Declares the servers and the machines, and returns the former.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Option<Servers>> {
@@ -82,10 +79,8 @@ pub(super) fn publish(sim: &Sim, port: u16, server: (Process, u16)) {
 }
 
 fn handle_exits(sim: &mut Sim, process: Process, machine: &Machine) {
-    let (run, delay) = (Rc::clone(sim.inner()), machine.restart_delay.map_or(RESTART_DELAY, |it| it.0));
-    let policy = RestartPolicy { delay, follows_success: machine.restart == Restart::Always };
-    run.world.borrow_mut().processes.get_mut(process).restart_policy =
-        (machine.restart != Restart::No).then_some(policy);
+    let run = Rc::clone(sim.inner());
+    run.world.borrow_mut().processes.get_mut(process).restart_policy = restart::policy(machine);
     if machine.one_off {
         sim.ready_when(process, move || {
             run.world.borrow().processes.get(process).state == State::Ended(Exit::Finished)

@@ -42,6 +42,22 @@ fn policy_decides_whether_a_command_starts_again() {
 }
 
 #[test]
+fn command_stays_down_beyond_its_restart_limit() {
+    let keys = "seeds = 1\nfaults = ['at 0s kill other for 1ms']\n[[machines]]\nname = 'other'\ncommand = 'sleep 999'";
+    // The sixth start succeeds.
+    let app = serving_after("test -e /n || sleep 3; echo >> /n; test $(wc -l < /n) = 6");
+    let run_with = |limit: &str| {
+        let app = format!("{app}\nrestart = 'on-failure'\nrestart_delay = '10ms'\n{limit}");
+        run("restart-limit.toml", file(keys, CONNECT, &app), &[])
+    };
+    run_with("restart_limit = { starts = 5, within = '10s' }")
+        .assert_fails_with(&["stays down after 5 starts in 10 s"]);
+    run_with("restart_limit = { starts = 6, within = '10s' }").assert_finding("", "");
+    let summary = fs::read_to_string(run_with("").folder.join("out/experiment-files/deployment/summary.json")).unwrap();
+    assert!(summary.contains("systemd would give up after 5 starts in 10 s"), "{summary}");
+}
+
+#[test]
 fn later_machines_wait_for_a_one_off_command_which_must_succeed() {
     for (end, finding) in [("true", ""), ("false", "migrate exited with 1")] {
         let keys = format!(

@@ -1,0 +1,46 @@
+//! The keys with which a machine restarts its command, as a service manager does.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_kernel::process::{RestartPolicy, StartLimit};
+
+use super::definition::Machine;
+use super::values::Span;
+
+const DELAY: Duration = Duration::from_secs(1);
+
+/// The restart policy for a command that exits. Default: `no`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "kebab-case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Restart {
+    /// Never restart.
+    #[default]
+    No,
+    /// Restart if the command exits with an error or is killed by a signal.
+    OnFailure,
+    /// Always restart.
+    Always,
+}
+
+/// The rate of starts beyond which the command stays down. systemd's default is 5 within 10 s. Default: no limit.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table such as `{ starts = 5, within = \"10s\" }`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct RestartLimit {
+    /// The number of starts that are allowed, like `StartLimitBurst`.
+    starts: NonZeroU32,
+    /// The interval in which they are counted, like `StartLimitIntervalSec`.
+    pub(super) within: Span,
+}
+
+/// Returns the policy of a machine that restarts its command.
+pub(super) fn policy(machine: &Machine) -> Option<RestartPolicy> {
+    (machine.restart != Restart::No).then(|| RestartPolicy {
+        delay: machine.restart_delay.map_or(DELAY, |it| it.0),
+        follows_success: machine.restart == Restart::Always,
+        limit: machine.restart_limit.map(|it| StartLimit { starts: it.starts.get(), within: it.within.0 }),
+    })
+}
