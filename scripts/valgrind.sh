@@ -6,7 +6,7 @@
 #
 # Some features cannot run under valgrind:
 # - switches of the stack and the thread pointer: each hosted thread gets a kernel thread (TUMULT_HANDOVER=futex);
-# - traps of system calls and of the time-stamp counter: they are off (TUMULT_STRICT=off);
+# - traps of system calls and of the time-stamp counter: they are off (TUMULT_TRAPS=off);
 # - forked processes that change their personality: only tests without a search run;
 # - tests that pass invalid addresses to the real kernel on purpose: they are skipped.
 #
@@ -27,7 +27,7 @@ executable() {
 
 memcheck() {
   # The watchdog measures real time, and programs run fifty times slower here, so it is off.
-  TUMULT_HANDOVER=futex TUMULT_STRICT=off TUMULT_WATCHDOG=off RUST_BACKTRACE=0 \
+  TUMULT_HANDOVER=futex TUMULT_TRAPS=off TUMULT_WATCHDOG=off RUST_BACKTRACE=0 \
     timeout 600 valgrind --quiet --error-exitcode=99 --leak-check=no --fair-sched=yes --num-callers=40 \
     --suppressions="$root/scripts/valgrind.supp" "$@"
 }

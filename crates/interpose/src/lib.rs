@@ -120,21 +120,22 @@ pub fn frames(into: &mut Vec<usize>) {
     linux::frames(into);
 }
 
-/// Returns whether operations that bypass libc are intercepted, which `TUMULT_STRICT=off` disables.
+/// Returns whether operations that bypass libc are intercepted, which `TUMULT_TRAPS=off` disables.
 ///
 /// # Panics
 /// Panics if the variable has an invalid value.
 #[cfg(answers_libc)]
-pub fn is_strict() -> bool {
-    static IS_STRICT: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
-    *IS_STRICT.get_or_init(|| {
-        #[allow(clippy::disallowed_methods, reason = "the variable makes no difference for calls through libc")]
-        let asked = outside(|| std::env::var("TUMULT_STRICT"));
-        match asked.as_deref().map(str::trim) {
-            Ok("off") => false,
-            // The numbers only say whether warnings fail a test.
-            Ok("on" | "0" | "1" | "") | Err(_) => true,
-            Ok(other) => panic!("invalid value `{other}` of TUMULT_STRICT: expected `1`, `0`, `on` or `off`"),
+pub fn has_traps() -> bool {
+    static HAS_TRAPS: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
+    *HAS_TRAPS.get_or_init(|| {
+        #[allow(clippy::disallowed_methods, reason = "the variables make no difference for calls through libc")]
+        let value = |name: &str| outside(|| std::env::var(name)).unwrap_or_default();
+        match value("TUMULT_TRAPS").trim() {
+            "on" => true,
+            "off" => false,
+            // This is the former spelling.
+            "" => value("TUMULT_STRICT").trim() != "off",
+            other => panic!("invalid value `{other}` of TUMULT_TRAPS: expected `on` or `off`"),
         }
     })
 }

@@ -221,7 +221,7 @@ fn report_of(test: &str) -> String {
     // The time is long enough that no run is cut short, even on a slow machine. Without the strict mode, threads are not
     // suspended at atomic operations, whose places depend on the build and would change the hashes in the tokens.
     let (passed, text) =
-        child::run(test, &[("TUMULT_OUT", folder), ("TUMULT_EXPLAIN", "10m"), ("TUMULT_STRICT", "off")]);
+        child::run(test, &[("TUMULT_OUT", folder), ("TUMULT_EXPLAIN", "10m"), ("TUMULT_TRAPS", "off")]);
     assert!(!passed, "{text}");
     let begins = text.find(" FOUND ").expect("a report");
     let lines = text[begins..].lines().take_while(|line| line.starts_with(' '));

@@ -104,18 +104,23 @@ fn processor_counter_advances_at_each_read_together_with_the_clocks() {
 }
 
 #[test]
-fn tumult_strict_off_disables_trapping() {
-    let counts = |strict: &str| {
+fn variable_disables_trapping_under_both_names() {
+    let counts = |traps: &str, strict: &str| {
         let mut child = std::process::Command::new(std::env::current_exe().unwrap());
-        child.args(["--exact", "strict::processor_counter_follows_virtual_time"]).env("TUMULT_STRICT", strict);
-        let output = child.output().unwrap();
-        (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
+        child.args(["--exact", "strict::processor_counter_follows_virtual_time"]);
+        let output = child.env("TUMULT_TRAPS", traps).env("TUMULT_STRICT", strict).output().unwrap();
+        String::from_utf8_lossy(&output.stdout).into_owned()
     };
-    assert!(counts("on").0);
-    let real = counts("off");
-    assert!(!real.0 && real.1.contains("1 failed"), "{}", real.1);
-    let wrong = counts("perhaps").1;
-    assert!(wrong.contains("invalid value `perhaps` of TUMULT_STRICT: expected `1`, `0`, `on` or `off`"), "{wrong}");
+    for (traps, strict, result) in [
+        ("", "on", "1 passed"),
+        ("on", "off", "1 passed"),
+        ("off", "1", "1 failed"),
+        ("", "off", "1 failed"),
+        ("perhaps", "", "invalid value `perhaps` of TUMULT_TRAPS: expected `on` or `off`"),
+    ] {
+        let text = counts(traps, strict);
+        assert!(text.contains(result), "{traps}, {strict}: {text}");
+    }
 }
 
 #[test]

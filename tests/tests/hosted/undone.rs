@@ -77,7 +77,9 @@ fn can_undo() -> bool {
     let version: Vec<u32> = release.split(['.', '-']).map_while(|number| number.parse().ok()).collect();
     has_keys
         && version[..] >= [5, 14][..]
-        && ["TUMULT_STRICT", "TUMULT_HANDOVER", "LLVM_PROFILE_FILE"].iter().all(|v| std::env::var_os(v).is_none())
+        && ["TUMULT_TRAPS", "TUMULT_STRICT", "TUMULT_HANDOVER", "LLVM_PROFILE_FILE"]
+            .iter()
+            .all(|v| std::env::var_os(v).is_none())
 }
 
 /// Changes statics, thread-locals and the heap, after checking that they are as at program start.

@@ -41,7 +41,7 @@ fn is_malloc_replaced() -> bool {
 pub fn verify_malloc() {
     let is_of_glibc = file_of(libc::malloc as _) == file_of(libc::gnu_get_libc_version as _);
     // valgrind, which needs this setting, replaces the function in place.
-    Assumption::MallocHeader.verify(!is_of_glibc || !crate::is_strict() || malloc_has_headers());
+    Assumption::MallocHeader.verify(!is_of_glibc || !crate::has_traps() || malloc_has_headers());
 }
 
 fn malloc_has_headers() -> bool {

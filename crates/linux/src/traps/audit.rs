@@ -36,7 +36,7 @@ pub(crate) fn prepare_audit() {
         libc::pthread_sigmask(libc::SIG_BLOCK, ptr::null(), &raw mut blocked);
         blocked
     };
-    if !interpose::is_strict()
+    if !interpose::has_traps()
         || has_trap(&blocked)
         || (1..=libc::SIGRTMAX()).any(|signal| has_trap(&action(signal).sa_mask))
     {

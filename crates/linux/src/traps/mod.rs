@@ -3,7 +3,7 @@
 //!
 //! The kernel traps the first two for the kernel thread that executes the hosted threads, and they are handled like calls
 //! through libc: simulated, or rejected with an error that names them. So simulated code cannot reach the OS.
-//! `TUMULT_STRICT=off` disables the traps, which valgrind requires: its own system calls come from the same places as
+//! `TUMULT_TRAPS=off` disables the traps, which valgrind requires: its own system calls come from the same places as
 //! those of the program and would be mistaken for them.
 //!
 //! Other code on that thread (the simulator) gets the real result, at a cost of some microseconds. The traps are off
@@ -30,7 +30,7 @@ pub use audit::{audit, can_be_undone};
 /// Examines the parts of the kernel and of glibc that the traps need. The calling thread has no traps.
 pub(super) fn verify_assumptions() {
     #[cfg(target_arch = "x86_64")]
-    if tumult_interpose::is_strict() {
+    if tumult_interpose::has_traps() {
         tumult_interpose::Assumption::CallTraps.verify(calls::turn_off());
         // std ignores this signal before `main`.
         audit::signal_return(libc::SIGPIPE);
@@ -41,7 +41,7 @@ pub(super) fn verify_assumptions() {
 /// docs/reference/limits.md lists the required versions.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn begin() {
-    if tumult_interpose::is_strict() {
+    if tumult_interpose::has_traps() {
         spins::prepare();
         tumult_interpose::audit::untrapped(|| {
             calls::HANDLER.install();
@@ -56,7 +56,7 @@ pub(super) fn begin() {
 /// Enables the traps for another kernel thread of the run, which ends with the run.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn join() {
-    if tumult_interpose::is_strict() {
+    if tumult_interpose::has_traps() {
         trap();
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn leave() {
 /// real clock would take some microseconds.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn end() {
-    if tumult_interpose::is_strict() {
+    if tumult_interpose::has_traps() {
         tumult_interpose::audit::untrapped(|| {
             tsc::release();
             calls::release();

@@ -47,6 +47,8 @@ pub(crate) struct Environment {
     pub(crate) is_shared: bool,
     /// Whether warnings fail a test.
     pub(crate) is_strict: bool,
+    /// Whether `TUMULT_STRICT` is `on`, which has only ever enabled the traps.
+    pub(crate) seems_strict: bool,
     /// Whether `repro` fails with the report of its first reproducing run.
     pub(crate) shows_reproduction: bool,
     pub(crate) check: Option<Check>,
@@ -121,6 +123,7 @@ impl Environment {
             shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
             is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
             is_strict: parse(lookup, "TUMULT_STRICT", is_strict)?.unwrap_or(false),
+            seems_strict: parse(lookup, "TUMULT_STRICT", |value| Ok(value == "on"))?.unwrap_or(false),
             shows_reproduction: parse(lookup, "TUMULT_SHOW", switch)?.unwrap_or(false),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
@@ -226,12 +229,9 @@ fn check(value: &str) -> Result<Check, String> {
 fn is_strict(value: &str) -> Result<bool, String> {
     match value {
         "1" => Ok(true),
+        // The words are the former spelling of `TUMULT_TRAPS`.
         "0" | "on" | "off" => Ok(false),
-        _ => {
-            Err("expected `1` or `0` to say whether warnings fail a test, or `on` or `off` to control the trapping of \
-             system calls"
-                .into())
-        }
+        _ => Err("expected `1` or `0` to say whether warnings fail a test".into()),
     }
 }
 
@@ -286,6 +286,9 @@ pub(super) fn duration(value: &str) -> Result<Duration, String> {
 fn check_variables_of_runs(lookup: Lookup<'_>) -> Result<(), Error> {
     parse(lookup, "TUMULT_HANDOVER", |value| {
         ["switch", "futex"].contains(&value).then_some(()).ok_or_else(|| "expected `switch` or `futex`".into())
+    })?;
+    parse(lookup, "TUMULT_TRAPS", |value| {
+        ["on", "off"].contains(&value).then_some(()).ok_or_else(|| "expected `on` or `off`".into())
     })?;
     // Other builds have no watchdog.
     #[cfg(answers_libc)]
@@ -405,6 +408,7 @@ mod tests {
             #[cfg(answers_libc)]
             ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
             ("TUMULT_STRICT", "no", "expected `1` or `0`"),
+            ("TUMULT_TRAPS", "no", "expected `on` or `off`"),
             ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
             ("TUMULT_TIME", "s", "with a unit: `500ms`"),
             ("TUMULT_TIME", "99999999999999999999h", "with a unit: `500ms`"),

@@ -113,7 +113,7 @@ fn file(executable: &Executable) -> Option<&'static File> {
     let warn = |error: &io::Error| {
         let _ = writeln!(io::stderr(), "tumult: threads do not switch at atomic operations: {error}");
     };
-    FILE.get_or_init(|| crate::is_strict().then(|| create(executable).inspect_err(warn).ok())?).as_ref()
+    FILE.get_or_init(|| crate::has_traps().then(|| create(executable).inspect_err(warn).ok())?).as_ref()
 }
 
 /// Returns the segment with the code.
