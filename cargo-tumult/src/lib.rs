@@ -48,6 +48,7 @@ mod replay;
 mod report;
 mod role;
 mod run;
+mod secrets;
 mod strict;
 mod summaries;
 mod table;
@@ -55,6 +56,7 @@ mod text;
 mod unfinished;
 mod workspace;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use args::{Cli, Command};
@@ -82,15 +84,16 @@ fn run_command() -> Result<ExitCode, error::Error> {
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         [role, parent, rest @ ..] if role == keeper::KEEPER => keeper::keep(parent, rest),
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
-        [role, rest @ ..] if role == keeper::KEPT => run_subcommand(Cli::of(rest).command),
+        [role, rest @ ..] if role == keeper::KEPT => run_subcommand(rest),
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         all if keeper::is_needed(&Cli::of(all).command) => keeper::start(all),
-        all => run_subcommand(Cli::of(all).command),
+        all => run_subcommand(all),
     }
 }
 
-fn run_subcommand(command: Command) -> Result<ExitCode, error::Error> {
-    match command {
+fn run_subcommand(arguments: &[OsString]) -> Result<ExitCode, error::Error> {
+    let arguments: Vec<OsString> = arguments.iter().map(secrets::restored).collect::<Result<_, _>>()?;
+    match Cli::of(&arguments).command {
         Command::Run(args) => run::run(&args),
         Command::Test(args) => ordinary::test(&args),
         Command::Exec(args) => ordinary::exec(&args),

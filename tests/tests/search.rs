@@ -117,6 +117,7 @@ fn test_writes_its_summary() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml");
     let (passed, text) = run("sleeping_process_passes", &[("TUMULT_OUT", file.to_str().unwrap())]);
     assert!(!passed && text.contains("set TUMULT_OUT to a writable directory"), "{text}");
+    assert!(text.contains("error: failed to write") && !text.contains("panicked"), "{text}");
 }
 
 #[ignore = "planted: another test runs it"]

@@ -15,7 +15,6 @@ use crate::error::Error;
 use crate::output::say;
 use crate::realism::Realism;
 use crate::strict::Strict;
-use crate::text::shell_words;
 use crate::workspace;
 
 /// The default number of states at each crash point.
@@ -89,10 +88,10 @@ impl Search {
         Self { setup: setup.cloned(), check: check.to_owned(), states: STATES, twice: false, errors: false }
     }
 
-    /// Returns the options that a replay needs, quoted for a shell.
-    pub(super) fn options(&self) -> String {
+    /// Returns the options that a replay needs.
+    pub(super) fn options(&self) -> Vec<String> {
         let setup = self.setup.iter().flat_map(|setup| ["--setup", setup]);
-        shell_words(setup.chain(["--check", &self.check]))
+        setup.chain(["--check", &self.check]).map(str::to_owned).collect()
     }
 }
 
@@ -120,7 +119,8 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
         ));
     }
     let search = Search { states, twice, errors, ..Search::of(args.setup.as_ref(), &args.check) };
-    let mut request = Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search);
+    let mut request =
+        Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search).named_as_stored(None);
     request.allowed.clone_from(&args.allow);
     let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
     variables.extend(args.strict.variable());

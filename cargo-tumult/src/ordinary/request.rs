@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 use tumult_base::judge::{Allowance, Obligation};
-use tumult_runner::search::progress_prefix;
+use tumult_runner::search::census::CRATE;
+use tumult_runner::search::{Regressions, Replay, progress_prefix};
+use tumult_runner::secrets::{Mask, in_urls, in_variable};
 use tumult_scenario::process::OrdinaryFault;
 
 use super::args::{ALL_FAULTS, Machine, Search};
@@ -18,6 +20,7 @@ use super::listing::{Listed, file_name};
 use super::servers::Servers;
 use crate::companion::Simulator;
 use crate::error::Error;
+use crate::secrets::concealed;
 use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
@@ -32,11 +35,16 @@ pub(super) struct Request {
     version: &'static str,
     pub(super) package: String,
     pub(super) name: String,
+    /// The name of a program without masking, under which earlier releases have stored its tokens and pins.
+    #[serde(skip)]
+    former_name: String,
     pub(super) name_in_harness: String,
     pub(super) options: String,
     program: PathBuf,
     arguments: Vec<String>,
     variables: Vec<(String, String)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    secrets: Vec<String>,
     directory: PathBuf,
     folders: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -84,9 +92,11 @@ impl Request {
         let is_asked = |fault: &&OrdinaryFault| machine.faults.iter().any(|name| selects(name, **fault));
         let faults = OrdinaryFault::ALL.iter().filter(is_asked).map(ToString::to_string);
         let duration = |text: &String| tumult_base::parse_duration(text).expect("the option was checked");
+        let secrets = secrets_of(machine)?;
         Ok(Self {
             version: env!("CARGO_PKG_VERSION"),
-            options: shell_words(machine.options()),
+            options: replay_words(&machine.options(), &secrets),
+            secrets,
             variables: machine.variables.iter().map(|it| variable(it)).collect::<Result<_, _>>()?,
             folders: machine.folders.iter().map(|it| folder(it)).collect::<Result<_, _>>()?,
             user: machine.user.clone(),
@@ -96,6 +106,23 @@ impl Request {
             timeout: machine.timeout.as_ref().map(duration),
             ..Self::default()
         })
+    }
+
+    /// Lets replays name only the options of this machine.
+    pub(super) fn replay_with(&mut self, machine: &Machine) {
+        self.options = replay_words(&machine.options(), &self.secrets);
+    }
+
+    /// Returns the request under its former name if a `token` has that, or without a token if pins have it.
+    pub(super) fn named_as_stored(self, token: Option<&Replay>) -> Self {
+        let has_pins = || {
+            let folder =
+                Regressions::folder(&self.directory, PROGRAMS, std::env::var_os("TUMULT_REGRESSIONS").as_deref());
+            let pins = Regressions::read(&folder, &format!("{PROGRAMS}::{CRATE}::{}", self.former_name));
+            pins.ok().is_none_or(|pins| pins.path().exists())
+        };
+        let is_former = token.map_or_else(has_pins, |token| token.path == self.former_name);
+        if is_former { Self { name: self.former_name.clone(), ..self } } else { self }
     }
 
     /// Applies the options of a search, which take precedence over the stored settings.
@@ -160,16 +187,18 @@ impl Request {
     }
 
     /// Returns the request for a program on this machine, which runs in the current folder.
-    pub(super) fn for_program(self, command: &[String]) -> Result<Self, Error> {
+    pub(super) fn for_program(mut self, command: &[String]) -> Result<Self, Error> {
         let (program, arguments) =
             command.split_first().ok_or_else(|| Error::new("run a program: the command line is empty"))?;
         let line = shlex::try_join(command.iter().map(String::as_str)).expect("an argument has no zero byte");
         let name = Path::new(program).file_name().unwrap_or_default().to_string_lossy();
         let words: Vec<&str> = [&*name].into_iter().chain(arguments.iter().map(String::as_str)).collect();
-        let quoted = shell_words([line]);
+        self.secrets.extend(command.iter().flat_map(|word| in_urls(word)));
+        let quoted = replay_words(&[line], &self.secrets);
         Ok(Self {
             package: PROGRAMS.to_owned(),
-            name: file_name(&words.join(" ")),
+            name: file_name(&Mask::of(&self.secrets).text(&words.join(" "))),
+            former_name: file_name(&words.join(" ")),
             options: format!("--exec {quoted} {}", self.options),
             program: program.into(),
             arguments: arguments.to_vec(),
@@ -180,11 +209,30 @@ impl Request {
 
     /// Turns the request for a program into that for a search of its crash points.
     pub(super) fn with_crashes(self, search: crash::Search) -> Self {
-        let options = format!("{} {}", self.options.trim_end(), search.options());
+        let options = format!("{} {}", self.options.trim_end(), replay_words(&search.options(), &self.secrets));
         let program = file_name(&self.program.file_name().unwrap_or_default().to_string_lossy());
-        let name = format!("crash_{program}_{:08x}", tumult_base::stable_hash(self.name.as_bytes()) as u32);
-        Self { name, options, crash: Some(search), ..self }
+        let [name, former_name] = [&self.name, &self.former_name]
+            .map(|name| format!("crash_{program}_{:08x}", tumult_base::stable_hash(name.as_bytes()) as u32));
+        Self { name, former_name, options, crash: Some(search), ..self }
     }
+}
+
+/// Returns the passwords of the servers, and the secrets in the variables.
+fn secrets_of(machine: &Machine) -> Result<Vec<String>, Error> {
+    let mut all: Vec<String> = machine.servers.options.iter().flat_map(|url| in_urls(url)).collect();
+    for option in &machine.variables {
+        let (name, value) = variable(option)?;
+        all.extend(in_variable(&name, &value));
+        // The user has kept this value off the command line. Reports need paths, such as that in `HOME`.
+        let is_path = std::env::split_paths(&value).any(|path| path.exists());
+        all.extend((name == *option && !is_path).then_some(value));
+    }
+    Ok(all)
+}
+
+/// Quotes options for the commands that replay a run.
+fn replay_words(words: &[String], secrets: &[String]) -> String {
+    shell_words(words.iter().map(|word| concealed(word, secrets)))
 }
 
 /// Returns the variable of `--env NAME=VALUE` or `--env NAME`.

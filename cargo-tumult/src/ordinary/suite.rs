@@ -17,7 +17,6 @@ use crate::error::Error;
 use crate::instrument;
 use crate::output::say;
 use crate::record::Record;
-use crate::text::shell_words;
 use crate::workspace::Workspace;
 
 /// A workspace with the options that build and start its tests.
@@ -180,7 +179,7 @@ impl Suite<'_> {
         let mut machine =
             Request::on(&self.settings(test)?.iter().rfold(self.machine.clone(), |above, it| it.below(above)))?;
         // A replay reads the stored settings again.
-        machine.options = shell_words(self.machine.options());
+        machine.replay_with(self.machine);
         let mut folders = self.workspace.folders();
         folders.extend(self.build.target_dir.iter().map(|_| self.target_folder()));
         Ok(machine.for_test(test, &self.options, &folders))

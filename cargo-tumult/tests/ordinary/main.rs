@@ -9,6 +9,7 @@ mod kinds;
 mod options;
 mod programs;
 mod requests;
+mod secrets;
 mod servers;
 mod starts;
 mod stress;
@@ -87,6 +88,7 @@ impl User {
         shell.env("PATH", format!("{}:{}", commands.display(), std::env::var("PATH").unwrap()));
         shell.env("TUMULT_OUT", self.0.join("out")).env("TUMULT_REGRESSIONS", self.0.join("pinned"));
         shell.env("TUMULT_EXPLAIN", "off").env("TUMULT_PROGRESS", "off").env("FROM_SHELL", "1").env("OWN", &self.0);
+        shell.env("XDG_STATE_HOME", self.0.join("state")).env("TUMULT_CACHE", env!("TUMULT_CACHE"));
         shell
     }
 

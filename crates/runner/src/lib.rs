@@ -12,6 +12,7 @@ pub mod ordinary;
 pub mod protocols;
 mod report;
 pub mod search;
+pub mod secrets;
 pub mod text;
 
 pub use report::sections;

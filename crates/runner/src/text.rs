@@ -14,9 +14,14 @@ fn is_special(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}')
 }
 
+/// Returns a text that is safe to show: its [secrets](crate::secrets) are masked, and its control characters escaped.
+pub fn visible(text: &str) -> String {
+    escaped(&crate::secrets::masked(text))
+}
+
 /// Replaces the characters that control a terminal, reorder text or are forbidden in XML by escapes such as `\u001b`,
 /// which are also valid in the strings of JSON. Line breaks and tabs stay.
-pub fn visible(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
         if is_special(c) && !matches!(c, '\n' | '\t') {

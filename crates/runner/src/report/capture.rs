@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::RunView;
+use crate::secrets::masked_bytes;
 use tumult_base::ProcessId;
 use tumult_kernel::net::{DropReasonInternals as _, TcpFlags, TcpFlagsInternals as _, address_of};
 use tumult_kernel::trace::{Header, Kind, RecordInternals as _, RecordingInternals as _, TcpHeader, Transport};
@@ -45,12 +46,13 @@ impl RunView<'_> {
         for (event, r) in self.recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Send) {
             let Some(Header { ports, transport }) = self.recording.header(event) else { continue };
             let ends = [r.a_high(), r.a_low()].map(address);
+            let bytes = &*masked_bytes(r.bytes);
             let packet = match transport {
-                Transport::Udp => udp(ends, ports, r.bytes),
+                Transport::Udp => udp(ends, ports, bytes),
                 Transport::Tcp(header) => {
                     let Some(segment) = self.recording.get(event - 1) else { continue };
                     // The trace lacks the bytes of a retransmission that the receiver has read already.
-                    let bytes = if r.bytes.len() == segment.b as u32 as usize { r.bytes } else { &[] };
+                    let bytes = if bytes.len() == segment.b as u32 as usize { bytes } else { &[] };
                     tcp(ends, ports, header, TcpFlags::of((segment.b >> 32) as u8), bytes)
                 }
             };

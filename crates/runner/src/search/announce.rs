@@ -32,6 +32,11 @@ pub(super) fn enforce(test: &str, judgement: &Judgement) {
         let problems = judgement.problems.iter().filter(|problem| problem.severity != Severity::Warning);
         problems.map(|problem| problem_line(test, problem)).collect::<Vec<_>>().join("\n")
     };
+    fail(message);
+}
+
+/// Fails the calling test with a message.
+pub(super) fn fail(message: String) -> ! {
     // The panic hook would add a backtrace that shows only this library.
     eprintln!("{message}");
     std::panic::resume_unwind(Box::new(message));

@@ -10,7 +10,9 @@ use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::summary::Summary;
 use crate::report::{Details, PageData, RunData, RunView, page};
+use crate::secrets::{masked, masked_json};
 use crate::sections::Report;
+use crate::text::visible;
 use tumult_base::{Error, Seed};
 use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
@@ -67,11 +69,11 @@ pub(super) fn write_failure_files(
     });
     let path = write(folder, seed_of_run(config), &page)?;
     if let Some(view) = exported {
-        atomic_file::replace(&path.with_file_name(SHIVIZ), view.shiviz().as_bytes())?;
-        atomic_file::replace(&path.with_file_name(PERFETTO), view.perfetto().as_bytes())?;
+        atomic_file::replace(&path.with_file_name(SHIVIZ), visible(&view.shiviz()).as_bytes())?;
+        atomic_file::replace(&path.with_file_name(PERFETTO), masked_json(view.perfetto()).as_bytes())?;
     }
     for history in histories {
-        atomic_file::replace(&path.with_file_name(history_name(&history.name)), history.lines.as_bytes())?;
+        atomic_file::replace(&path.with_file_name(history_name(&history.name)), masked(&history.lines).as_bytes())?;
     }
     Ok(Some(path))
 }

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use super::padding::Padding;
 use super::runner::Runner;
 use crate::report::RunView;
+use crate::secrets::masked;
 use tumult_kernel::sites::FIRED_MAX;
 use tumult_kernel::trace::{LogFilter, LogFilterInternals as _, RecordingInternals as _};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -45,9 +46,9 @@ impl Default for Logs {
 }
 
 /// The note for a run that changes when its `tracing` events are recorded.
-const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run, because an expression in \
-                     a `tracing` macro generates random values, waits or sends; move it out of the macro (a program \
-                     that writes uninitialised memory has the same effect)";
+const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run; if an expression in \
+                     a `tracing` macro generates random values, waits or sends, move it out of the macro (a program \
+                     that depends on memory addresses, or writes uninitialised memory, has the same effect)";
 
 impl Logs {
     /// Returns the filter, unless it selects nothing.
@@ -105,7 +106,7 @@ impl Logs {
         };
         let mut to = BufWriter::new(to);
         // Output is best effort: write errors are ignored.
-        let _ = lines.try_for_each(|line| writeln!(to, "{line}"));
+        let _ = lines.try_for_each(|line| writeln!(to, "{}", masked(&line)));
     }
 
     /// Returns whether the user asked for the output of runs, passing ones included.

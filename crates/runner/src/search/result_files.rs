@@ -21,6 +21,7 @@ use super::mode::State;
 use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
+use crate::secrets::masked_json;
 use crate::sections::Report;
 use tumult_base::judge::{Judgement, Ledger};
 use tumult_base::{Error, stable_hash};
@@ -172,6 +173,6 @@ impl ResultFiles {
         let share = self.share.map(|Shard { index, count }| format!("{index}/{count}"));
         let invocation = std::env::var(INVOCATION).ok();
         let written = Written { summary, share, features: self.features, invocation, extras };
-        serde_json::to_vec_pretty(&written).expect("a summary is serializable")
+        masked_json(serde_json::to_string_pretty(&written).expect("a summary is serializable")).into_bytes()
     }
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant, SystemTime};
 
-use super::announce::{enforce, warn};
+use super::announce::{enforce, fail, warn};
 use super::artifacts;
 use super::builder::Search;
 use super::diagnose::gaps;
@@ -25,6 +25,7 @@ use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
 use super::worker;
+use crate::secrets;
 use crate::text::visible;
 use tumult_base::judge::{Extent, Judgement, Ledger, Obligation, judge};
 use tumult_base::{Error, OrPanic as _};
@@ -235,7 +236,9 @@ impl Session {
             eprintln!("{}", visible(&format!("covered: {}", judgement.covered)));
         }
         match written {
-            Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable directory"),
+            Err(error) if self.env.out.is_some() => {
+                fail(format!("error: {error}; set TUMULT_OUT to a writable directory"))
+            }
             Err(error) => eprintln!("note: {error}"),
             Ok(()) => {}
         }
@@ -355,7 +358,7 @@ impl Session {
                 .token()
                 .map(str::to_owned)
                 .or_else(|| evidence.filter(|_| self.kind == TestKind::Repro).map(|evidence| evidence.token.clone())),
-            signature: found.failure().map(Failure::signature),
+            signature: found.failure().map(secrets::masked_signature),
             page: found.page().and_then(artifacts::beside_summary),
             gaps: gaps(found.coverage(), &self.subject),
             report: found.report().map(str::to_owned),
@@ -397,6 +400,9 @@ impl Session {
         self.files.finish(summary, extras)?;
         let Some(Evidence { token, journal: Some(mut journal) }) = evidence else { return Ok(()) };
         journal.replay_token = Some(token);
+        if secrets::exist() {
+            *journal = Journal::from_json(&secrets::masked_json(journal.to_json()?))?;
+        }
         self.add_journal(self.files.folder(), &journal)
     }
 
@@ -424,15 +430,22 @@ impl Drop for Session {
     }
 }
 
-/// Prints which share of the seeds runs, once for each process, so that the log of a machine shows it.
+/// Prints the notes about the variables, once for each process, so that the log of a machine shows them.
 fn announce(env: &Environment) {
     static ANNOUNCED: Once = Once::new();
-    if !env.is_shared || env.seed.is_some() || env.replay.is_some() || worker::is_worker() {
+    if worker::is_worker() {
         return;
     }
-    let Shard { index, count } = env.shard;
-    // The harness would hide captured output of passing tests.
-    ANNOUNCED.call_once(|| drop(writeln!(std::io::stderr().lock(), "note: this is shard {index} of {count}")));
+    ANNOUNCED.call_once(|| {
+        // The harness would hide captured output of passing tests.
+        let (mut to, Shard { index, count }) = (std::io::stderr().lock(), env.shard);
+        if env.is_shared && env.seed.is_none() && env.replay.is_none() {
+            _ = writeln!(to, "note: this is shard {index} of {count}");
+        }
+        if env.seems_strict {
+            _ = writeln!(to, "note: TUMULT_STRICT=on means TUMULT_TRAPS=on; to fail on warnings, set TUMULT_STRICT=1");
+        }
+    });
 }
 
 fn wall_clock() -> i64 {

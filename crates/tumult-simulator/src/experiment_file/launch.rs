@@ -14,6 +14,7 @@ use tumult_sim::{Experiment, Sim};
 
 use super::definition::{Definition, Search};
 use super::failure_mode::{FailureMode, apply_guards};
+use super::secrets::Secrets;
 use super::syntax::Syntax;
 use super::{consistency, declare, load, missing, name, names, obligations, read};
 
@@ -30,13 +31,15 @@ const SEEDS: u64 = 10;
 /// # Errors
 /// Returns the message for a file that is unreadable or invalid.
 pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
-    let (shown, folder, definition) = load(path, apply_search)?;
+    let (shown, folder, mut definition) = load(path, apply_search)?;
     if definition.has_phases() && std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
         return Err(format!("TUMULT_CRASH_STATES does not apply to {shown}; unset it, and write `crash_states` there"));
     }
+    let secrets = Secrets::of(&mut definition);
     // The declaration of a test is static, and this process runs only one.
     let definition: &Definition = Box::leak(Box::new(definition));
     let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
+    secrets.hide(declaration);
     let (file, orphans) = (declaration.file, orphans_in(&folder));
     let conclude = |result: std::thread::Result<()>, sim: &Sim| {
         missing::add_hints(sim, definition, &folder);

@@ -40,6 +40,7 @@ mod request;
 mod restart;
 mod results;
 mod s3;
+mod secrets;
 mod servers;
 mod settings;
 mod surprises;

@@ -12,6 +12,7 @@ use ureq::http::Uri;
 
 use super::definition::Definition;
 use super::problem::Problem;
+use super::secrets::Secrets;
 use super::servers::ServerKind;
 use super::{check, real_files, system};
 
@@ -39,6 +40,7 @@ pub(crate) struct TestServers {
     origin: String,
     /// The variables that lead to them.
     pub(crate) variables: Vec<(String, String)>,
+    pub(crate) secrets: Secrets,
 }
 
 impl TestServers {
@@ -77,7 +79,12 @@ impl TestServers {
         }
         let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
-        Ok(Self { definition, origin, variables: variables.into_iter().collect() })
+        Ok(Self {
+            secrets: Secrets::of(&mut definition),
+            definition,
+            origin,
+            variables: variables.into_iter().collect(),
+        })
     }
 
     /// Adds them to a simulation, before the test.

@@ -315,7 +315,8 @@ impl Run<'_> {
         let output = String::from_utf8_lossy(&output);
         let lines: Vec<&str> = output.lines().filter(|line| !line.trim().is_empty()).collect();
         let last = lines[lines.len().saturating_sub(LINES_MAX)..].iter();
-        let last: String = last.flat_map(|line| ['\n'].into_iter().chain(line.chars().take(LINE_LEN_MAX))).collect();
+        let last: String =
+            last.flat_map(|line| ["\n".to_owned(), tumult_base::shortened(line, LINE_LEN_MAX)]).collect();
         Some(format!("{stage} exits with {}{last}", exit_code(status)))
     }
 

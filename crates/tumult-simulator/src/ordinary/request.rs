@@ -30,6 +30,9 @@ pub(super) struct Request {
     pub(super) program: PathBuf,
     pub(super) arguments: Vec<String>,
     pub(super) variables: Vec<(String, String)>,
+    /// The passwords and tokens in the options and the arguments.
+    #[serde(default)]
+    pub(super) secrets: Vec<String>,
     /// The working directory, which also contains the pinned runs.
     pub(super) directory: PathBuf,
     /// Further real folders that the program can read.

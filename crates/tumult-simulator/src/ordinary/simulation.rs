@@ -43,6 +43,9 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
     let Tools { readable, variables } = cargo.map(|(_, path)| Tools::beside(path.as_ref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
     let servers = request.servers.as_ref().map(|it| TestServers::new(it, request.machine_name())).transpose()?;
+    let mut secrets = servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
+    secrets.values.extend_from_slice(&request.secrets);
+    secrets.hide(request.declaration());
     let addresses = servers.iter().flat_map(|it| it.variables.clone());
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };

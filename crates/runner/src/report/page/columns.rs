@@ -6,6 +6,7 @@ use super::intern::Texts;
 use super::lane::{Lane, ProcessState};
 use crate::report::event::{RunView, log_text_with_site};
 use crate::report::words::hex;
+use crate::secrets::masked_bytes;
 use tumult_base::{Time, VecMap, shortened};
 use tumult_kernel::trace::{Kind, Mark, Record, RecordingInternals as _};
 
@@ -168,7 +169,7 @@ impl Columns {
         self.task.push(number(task));
         self.text.push(self.texts.number(shortened(&view.what(index), CHARS)));
         if r.bytes.len() > IN_LINE && matches!(r.kind, Kind::Send | Kind::Deliver | Kind::Corrupt | Kind::Draw) {
-            let text = format!("{} {}", r.bytes.len(), hex(&r.bytes[..r.bytes.len().min(DUMPED)]));
+            let text = format!("{} {}", r.bytes.len(), hex(&masked_bytes(r.bytes)[..r.bytes.len().min(DUMPED)]));
             self.payloads.insert(at, self.texts.number(text));
         }
         match (r.kind, lane.process) {

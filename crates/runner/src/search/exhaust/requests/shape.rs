@@ -1,7 +1,9 @@
 //! [`Shape`]: a request without its values. The search disturbs one request of each shape.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
+use crate::secrets::masked;
 use tumult_scenario::requests::{Exchange, is_preparation, is_value, words};
 
 /// Number of words that tell messages apart, and statements or scripts.
@@ -109,7 +111,12 @@ pub(super) fn outline(message: &str, count: usize) -> String {
     let text = text.find('·').and_then(|at| text[..at].rsplit_once(' ')).map_or(text, |(before, _)| before);
     let (mut line, mut end) = (String::new(), 0);
     let is_literal = |at: usize| statement(message).is_some() && text[..at].matches('\'').count() % 2 == 1;
-    for word in words(text).filter(|it| is_fixed(&text[it.clone()]) && !is_literal(it.start)).take(count) {
+    // A secret is a value too. It would otherwise reach the triggers in tokens.
+    let public = masked(text);
+    let is_public = |word: &Range<usize>| public.as_bytes()[word.clone()] == text.as_bytes()[word.clone()];
+    for word in
+        words(text).filter(|it| is_fixed(&text[it.clone()]) && is_public(it) && !is_literal(it.start)).take(count)
+    {
         let between = Some(&text[end..word.start]).filter(|it| ["_", ".", ":", "-", "/", " /"].contains(it));
         line.extend([if line.is_empty() { "" } else { between.unwrap_or(" ") }, &text[word.clone()]]);
         end = word.end;

@@ -1,0 +1,130 @@
+//! Passwords and tokens reach no artifact. Redis must be in `PATH`: `scripts/servers.sh redis`.
+
+use std::fs;
+
+use crate::{Ran, User};
+
+const PASSWORD: &str = "plantedpw";
+/// Reports cut it off, and a trigger would contain its words.
+const TOKEN: &str = "plantedtoken_abcdefgh_ijklmnop_qrstuvwx_abcdefgh_ijklmnop_qrstuvwx_0123456789";
+/// Sends, prints and stores both secrets.
+const USES_SECRETS: &str = "exec 3<>/dev/tcp/localhost/6379; echo AUTH $LOGIN >&3; echo SET k $API_TOKEN >&3; \
+                            head -2 <&3; echo $LOGIN $API_TOKEN | tee /tmp/kept";
+
+/// Runs a line that ends with `code`, and checks its output, and the names and contents of all results and pins.
+#[track_caller]
+fn run(user: &User, line: &str, code: i32) -> Ran {
+    let ran = user.run(&format!("export LOGIN={PASSWORD} TUMULT_EXPLAIN=2s; mkdir -p \"$OWN/pinned\"; {line}"));
+    ran.has(code, &[]);
+    assert!(!ran.text.contains("plantedp") && !ran.text.contains("plantedt"), "{}", ran.text);
+    // The second pattern is the same word in hexadecimal.
+    let search = "find out pinned -name '*planted*'; grep -raEo '.{0,60}(planted[pt]|706c616e746564)' out pinned";
+    assert_eq!(user.run(&format!("cd \"$OWN\"; {search}")).text, "");
+    ran
+}
+
+fn options() -> String {
+    format!("--env LOGIN --env API_TOKEN={TOKEN} --server redis://:{PASSWORD}@localhost")
+}
+
+/// Replays, exports, pins and merges a failure. A replay also prints the program's own output.
+fn repeat(user: &User, start: &str, failed: &Ran) {
+    assert!(failed.text.contains("*********"), "{}", failed.text);
+    let replay = failed.line("REPLAY ");
+    let replayed = user.run(&format!("{start} LOGIN={PASSWORD} {replay} --pcap \"$OWN/out/packets\""));
+    replayed.has(1, &["fails with seed"]);
+    assert!(!replayed.text.contains("has changed"), "{}", replayed.text);
+    run(user, &format!("{start} {replay} --trace 2>/dev/null"), 1);
+    run(user, &format!("{start} {} >/dev/null 2>&1", replay.replacen(" replay ", " pin ", 1)), 0);
+    run(user, "cargo tumult merge \"$OWN/out\" --output \"$OWN/out/merged\"", 1);
+}
+
+#[test]
+fn exec_hides_secrets() {
+    let user = User::new("secrets exec");
+    let exec = |code: i32| format!("cargo tumult exec --seeds 2 {} bash -c '{USES_SECRETS}; exit {code}'", options());
+    run(&user, &exec(0), 0);
+    let failed = run(&user, &exec(1), 1);
+    repeat(&user, "", &failed);
+    User::new("secrets elsewhere").run(failed.line("REPLAY ")).has(1, &["`HIDDEN-", "replace it with the value"]);
+}
+
+#[test]
+fn trigger_of_a_request_has_no_secret() {
+    let user = User::new("secrets requests");
+    let retries = r#"call() { printf "*2\r\n\$4\r\n$1\r\n\$${#2}\r\n$2\r\n" | cat >&3 && read <&3; }
+        until exec 3<>/dev/tcp/localhost/6379 && call auth $LOGIN && call incr $API_TOKEN; do sleep 1; done"#;
+    let found = run(&user, &format!("cargo tumult exec --search requests {} bash -c '{retries}'", options()), 1);
+    let token: tumult_sim::search::Replay = found.line("REPLAY ").split(' ').nth(3).unwrap().parse().unwrap();
+    let plan = token.plan.unwrap();
+    assert!(plan.contains("incr") && !plan.contains("planted"), "{plan}");
+}
+
+#[test]
+fn test_hides_secrets() {
+    let user = User::new("secrets test");
+    let source = format!(
+        "fn output() -> String {{
+             let output = std::process::Command::new(\"bash\").args([\"-c\", \"{USES_SECRETS}\"]).output();
+             String::from_utf8(output.unwrap().stdout).unwrap()
+         }}
+         #[test] fn passes() {{ assert!(output().starts_with(\"+OK\")) }}
+         #[test] fn fails() {{ assert_eq!(output(), \"\") }}"
+    );
+    fs::create_dir_all(user.0.join("login/src")).unwrap();
+    fs::write(user.0.join("login/Cargo.toml"), "[package]\nname = 'login'\nedition = '2024'\n[workspace]").unwrap();
+    fs::write(user.0.join("login/src/lib.rs"), source).unwrap();
+    let start = "cd \"$OWN/login\";";
+    let test = format!("{start} cargo tumult test -v --no-native --seeds 2 {}", options());
+    run(&user, &format!("{test} passes"), 0);
+    repeat(&user, start, &run(&user, &format!("{test} fails"), 1));
+}
+
+#[test]
+fn crash_hides_secrets() {
+    let user = User::new("secrets crash");
+    let crash = |save: &str| {
+        let check = format!("echo $LOGIN; test ! -e key || grep {TOKEN} key");
+        format!(
+            "cargo tumult crash --env LOGIN --env API_TOKEN={TOKEN} --check '{check}' -- sh -c 'echo {TOKEN} {save}'"
+        )
+    };
+    run(&user, &crash("> new; sync new; mv new key; sync ."), 0);
+    repeat(&user, "", &run(&user, &crash("> key"), 1));
+}
+
+#[test]
+fn experiment_file_hides_secrets() {
+    let user = User::new("secrets file");
+    let run_file = |expected: &str, code: i32| {
+        let file = format!(
+            "title = 'login'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '1s', during = '1s' }}
+             servers = [{{ name = 'cache', kind = 'redis', password = '{PASSWORD}' }}]
+             [[machines]]
+             name = 'app'
+             command = ['sh', '-c', 'echo $API_TOKEN {PASSWORD}; sleep 99']
+             env.API_TOKEN = '{TOKEN}'
+             [[workload]]
+             name = 'logins'
+             request.redis = 'SET k{{n}} {TOKEN}'
+             verify = {{ redis = 'GET k{{n}}', expect = '{expected}' }}"
+        );
+        fs::create_dir_all(&user.0).unwrap();
+        fs::write(user.0.join("login.toml"), file).unwrap();
+        run(&user, "cargo tumult run \"$OWN/login.toml\"", code)
+    };
+    run_file("0123", 0);
+    repeat(&user, "", &run_file("other", 1));
+}
+
+#[test]
+fn pin_that_has_a_secret_in_its_name_still_runs() {
+    let user = User::new("secrets former name");
+    // Without `--env`, the argument is no known secret, and the name is that of earlier releases.
+    let exec = |options: &str| user.run(&format!("cargo tumult exec --seeds 1 {options} false {PASSWORD}"));
+    let failed = exec("");
+    user.run(failed.pin()).has(0, &[PASSWORD]);
+    let known = format!("--env PW={PASSWORD}");
+    exec(&known).has(1, &[", pinned in "]);
+    user.run(&format!("{} {known}", failed.line("REPLAY "))).has(1, &["fails with seed"]);
+}

@@ -1,0 +1,41 @@
+//! Collects the secrets of a test or a file, so that its results do not show them.
+
+use tumult_runner::secrets::{self, in_urls, in_variable};
+use tumult_sim::search::TestDecl;
+
+use super::definition::Definition;
+
+/// Secrets, and the names that results need even if a password repeats them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Secrets {
+    pub(crate) values: Vec<String>,
+    names: Vec<String>,
+}
+
+impl Secrets {
+    /// Finds the passwords of the servers, and the secrets in variables, commands and requests.
+    pub(super) fn of(definition: &mut Definition) -> Self {
+        let (mut values, mut names) = (vec![], definition.process_names().map(str::to_owned).collect::<Vec<_>>());
+        for login in definition.servers.iter().map(super::servers::Server::login) {
+            values.extend(login.password);
+            names.extend([login.kind.name(), login.user, login.database]);
+        }
+        for machine in &definition.machines {
+            values.extend(machine.env.iter().flat_map(|(name, value)| in_variable(name, value)));
+            values.extend(machine.command.0.iter().flat_map(|word| in_urls(word)));
+        }
+        for (_, request) in definition.requests_mut() {
+            let literal = request.headers.iter().filter(|(_, value)| !value.contains('{'));
+            values.extend(literal.flat_map(|(name, value)| in_variable(name, value)));
+            values.extend(request.texts().flat_map(|(_, text)| in_urls(text)));
+        }
+        Self { values, names }
+    }
+
+    /// Masks them in everything that this process writes about a test.
+    pub(crate) fn hide(&self, test: &TestDecl) {
+        let out = std::env::var("TUMULT_OUT").unwrap_or_default();
+        let own = [tumult_runner::search::command_name(), test.package, test.name, &out];
+        secrets::hide(&self.values, &self.names.iter().map(String::as_str).chain(own).collect::<Vec<_>>());
+    }
+}
