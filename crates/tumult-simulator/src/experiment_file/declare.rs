@@ -60,6 +60,10 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         for results in clients.values() {
             read_back::wait(sim, results, post);
         }
+        // After a mistake in the file, the unverified requests must not count as lost.
+        if let Some(Failure { cause: cause @ Cause::Setup { .. }, at, .. }) = sim.inner().failure() {
+            sim.fail_at(at, cause);
+        }
         // The ready workloads end with their last reads, or fail the run.
         while others.iter().any(|name| sim.is_running(sim.process_named(name)))
             && sim.advance_to(sim.now() + post / read_back::STEPS)

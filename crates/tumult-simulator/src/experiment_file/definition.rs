@@ -13,7 +13,6 @@ use super::failure_mode::{FailureMode, Guard};
 use super::invariants::DataInvariant;
 use super::jobs::Delivery;
 use super::login::Login;
-use super::placeholders::{Capture, Placeholders};
 use super::random_faults::RandomFaults;
 use super::restart::{Restart, RestartLimit};
 use super::servers::Server;
@@ -340,7 +339,7 @@ impl Client {
 }
 
 /// A request using `http`, `tcp`, `sql`, `redis` or `command`. Its strings can contain `{machine}`, `{n}`, `{n:08}` for
-/// eight digits, and the named groups captured by earlier requests.
+/// eight digits, and the named groups captured by earlier requests, which are encoded for their place.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp`, `sql`, `redis` or `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -415,11 +414,6 @@ impl Request {
 
     pub(super) fn has_redis_command(&self, names: &[&str]) -> bool {
         self.redis.as_ref().and_then(|words| words.0.first()).is_some_and(|it| names.contains(&&*it.to_lowercase()))
-    }
-
-    /// Returns whether a text has the placeholder of one of these captures.
-    pub(super) fn uses(&self, captures: &[Capture]) -> bool {
-        self.texts().any(|(_, text)| Placeholders { captures, ..Placeholders::default() }.fill(text) != *text)
     }
 
     /// Returns the time after which all attempts have ended.

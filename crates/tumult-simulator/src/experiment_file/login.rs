@@ -29,23 +29,26 @@ impl Login {
     pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Failed> {
         let (address, timeout) = (format!("{}:{}", self.host, self.kind.port()), request.timeout.0);
         let deadline = Instant::now() + timeout;
-        let Some(sql) = request.sql.as_ref().map(|sql| values.fill(sql)) else {
+        let Some(sql) = &request.sql else {
             let mut client = RedisClient::connect(&address, timeout)?;
             self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
             if !self.database.is_empty() {
                 client.call(["SELECT", &self.database])?;
             }
-            let answer = client.call(request.redis.iter().flat_map(|it| &it.0).map(|word| values.fill(word)));
+            let words = request.redis.iter().flat_map(|it| &it.0).map(|word| values.data(word, None));
+            let answer = client.call(words.collect::<Result<Vec<_>, _>>()?);
             return answer.map(text_of).map_err(|error| classify(&error, deadline, || client.call(["PING"]).is_ok()));
         };
         let rows = if self.kind == ServerKind::Postgres {
             let user = if self.password.is_some() { "tumult_check" } else { &self.user };
             let session = [("user", user), ("role", &self.user), ("database", &self.database)];
             let mut client = PostgresClient::connect_with(&address, &session, timeout)?;
+            let sql = values.sql(sql, true, |question| client.query(question))?;
             client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
         } else {
             let mut client = MysqlClient::connect(&address, timeout)?;
             client.query(&format!("USE `{}`", self.database))?;
+            let sql = values.sql(sql, false, |question| client.query(question))?;
             client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
         };
         // A row without any text must not look like no row.

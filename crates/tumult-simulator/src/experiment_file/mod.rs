@@ -11,6 +11,7 @@
 //! | `servers`, `s3`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
 //! | `consistency` | ready workloads, with which a file can run as a test instead |
 //! | `client`, `request`, `tcp`, `login`, `results` | the processes of workloads and probes, their requests, and the answers |
+//! | `quoting` | encodes the values that one request captures for the next |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
 //! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
 //! | `missing` | names the real files and variables that a machine lacks |
@@ -33,6 +34,7 @@ mod missing;
 mod obligations;
 mod placeholders;
 mod problem;
+mod quoting;
 mod random_faults;
 mod read_back;
 mod real_files;

@@ -2,8 +2,10 @@
 
 use strsim::osa_distance;
 
-/// The name of a group in `expect`, and the text that it has matched in an earlier answer.
-pub(super) type Capture = (String, String);
+use super::definition::Request;
+pub(super) use super::quoting::Capture;
+use super::quoting::{Dialect, Place, Slot};
+use super::request::{Failed, Reason, quoted};
 
 /// The values of the placeholders in a text.
 #[derive(Clone, Copy, Debug, Default)]
@@ -17,23 +19,92 @@ pub(super) struct Placeholders<'a> {
 impl Placeholders<'_> {
     pub(super) const MACHINE: &'static str = "{machine}";
 
-    /// Replaces `{machine}`, `{n}`, `{n:08}` and the captures, as far as they have values. A shell's `${n}` stays.
+    /// Replaces `{machine}`, `{n}`, `{n:08}` and the captures, as far as they have values, and encodes nothing.
     pub(super) fn fill(self, text: &str) -> String {
-        let values = [
-            (Self::MACHINE, self.machine.map(str::to_owned)),
-            ("{n}", self.number.map(|n| n.to_string())),
-            ("{n:08}", self.number.map(|n| format!("{n:08}"))),
-        ];
-        let captured = self.captures.iter().map(|(name, value)| (format!("{{{name}}}"), Some(value.clone())));
-        values.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(captured).fold(
-            text.to_owned(),
-            |text, (placeholder, value)| {
-                let Some(value) = value else { return text };
-                let variable = format!("${placeholder}");
-                text.split(&variable).map(|part| part.replace(&placeholder, &value)).collect::<Vec<_>>().join(&variable)
-            },
-        )
+        self.encode(text, Place::Plain).expect("a plain text can carry any value")
     }
+
+    /// Fills a text in the language of `place`. The values are not searched for further placeholders.
+    pub(super) fn encode(self, text: &str, place: Place) -> Result<String, Failed> {
+        let (mut filled, mut rest) = (String::new(), text);
+        while let Some((literal, inside)) = rest.split_once('{') {
+            filled.push_str(literal);
+            let (word, after) = inside.split_once('}').unwrap_or_default();
+            // `${n}` is a variable of a shell, whereas `$$` is a quote of PostgreSQL.
+            let is_variable = literal.ends_with('$') && !(literal.ends_with("$$") && after.contains("$$"));
+            let value = if is_variable { None } else { self.value_of(word, place, (&filled, after))? };
+            filled.push_str(value.as_deref().unwrap_or("{"));
+            rest = if value.is_some() { after } else { inside };
+        }
+        Ok(filled + rest)
+    }
+
+    /// Fills a body, or an argument of Redis.
+    pub(super) fn data(self, text: &str, content_type: Option<&str>) -> Result<String, Failed> {
+        self.encode(text, Place::of_data(&self.sample(text), content_type))
+    }
+
+    /// Fills the words of a command.
+    pub(super) fn command(self, words: &[String]) -> Result<Vec<String>, Failed> {
+        let is_used = |capture: &Capture| words.iter().any(|word| has_any(word, std::slice::from_ref(capture)));
+        if let Some(capture) = self.captures.iter().find(|it| it.text.contains('\0') && is_used(it)) {
+            return Err(refused(capture, "a command cannot contain a zero byte; exclude it from the group"));
+        }
+        let places = words.iter().enumerate().map(|(index, word)| Place::of_word(words, index, &self.sample(word)));
+        words.iter().zip(places).map(|(word, place)| self.encode(word, place)).collect()
+    }
+
+    /// Fills a statement. If the result depends on how the server reads backslashes, a `query` asks the server.
+    pub(super) fn sql<E: Into<Failed>>(
+        self,
+        text: &str,
+        is_postgres: bool,
+        query: impl FnOnce(&str) -> Result<Vec<Vec<String>>, E>,
+    ) -> Result<String, Failed> {
+        let filled = |has_escapes| self.encode(text, Place::Sql(Dialect { is_postgres, has_escapes }));
+        let (escaped, literal) = (filled(true)?, filled(false)?);
+        let needs_escapes = escaped != literal && query(r"SELECT length('\\')").map_err(Into::into)? == [["1"]];
+        Ok(if needs_escapes { escaped } else { literal })
+    }
+
+    /// Returns the replacement for a word in braces, if it is a placeholder.
+    fn value_of(self, word: &str, place: Place, (before, after): (&str, &str)) -> Result<Option<String>, Failed> {
+        let own = match word {
+            "machine" => self.machine.map(str::to_owned),
+            "n" => self.number.map(|n| n.to_string()),
+            "n:08" => self.number.map(|n| format!("{n:08}")),
+            _ => None,
+        };
+        let (name, place, allows_syntax) = match word.split_once(':') {
+            Some((name, "raw")) => (name, Place::Plain, true),
+            Some((name, "text")) => (name, place, false),
+            _ => (word, place, true),
+        };
+        let (None, Some(value)) = (&own, self.captures.iter().find(|it| it.name == name)) else { return Ok(own) };
+        place.encode(Slot { before, after, value, allows_syntax }).map(Some).map_err(|why| refused(value, why))
+    }
+
+    /// Returns a text with a number for each capture, so that its language does not depend on their values.
+    fn sample(self, text: &str) -> String {
+        let captures: Vec<Capture> = self.captures.iter().map(|it| Capture::new(&it.name, "1")).collect();
+        Placeholders { captures: &captures, ..self }.fill(text)
+    }
+}
+
+impl Request {
+    /// Returns whether a text has the placeholder of one of these captures.
+    pub(super) fn uses(&self, captures: &[Capture]) -> bool {
+        self.texts().any(|(_, text)| has_any(text, captures))
+    }
+}
+
+fn has_any(text: &str, captures: &[Capture]) -> bool {
+    Placeholders { captures, ..Placeholders::default() }.sample(text) != text
+}
+
+fn refused(Capture { name, text, .. }: &Capture, why: &str) -> Failed {
+    let value = quoted(&format!("{text:?}"));
+    Failed { reason: Reason::Unsendable, text: format!("cannot send {value} as `{{{name}}}`: {why}") }
 }
 
 /// Returns the words in braces. Those after `$`, `%` and `\p` belong to shells, to curl and to regular expressions.

@@ -147,7 +147,7 @@ fn record_equal_answers(client: &Client, sent: &[Sent]) {
 /// Records whether the check with this `key` can fail at all, unless the file allows that it cannot.
 pub(super) fn try_unsent_request(results: &Observed<Results>, key: &str, sent: &Sent, finds: impl Fn(&Sent) -> bool) {
     let (name, mut captures) = results.read(|results| (&results.client.name, results.captures.clone()));
-    captures.extend(sent.1.iter().map(|(name, _)| (name.clone(), NEVER_SENT.to_string())));
+    captures.extend(sent.1.iter().map(|it| Capture::new(&it.name, &NEVER_SENT.to_string())));
     let why = format!("`{key}` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");
     let run = runtime::current();
     if !run.allows(Obligation::Check, &why) {

@@ -8,12 +8,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use regex_lite::Regex;
+use tumult_runtime::runtime;
+use tumult_sim::Cause;
 use ureq::http;
 use ureq::tls::{self, PemItem, RootCerts, TlsConfig};
 
 use super::definition::Request;
 use super::placeholders::{Capture, Placeholders};
 use super::problem::printable;
+use super::quoting::Place;
 use super::tcp;
 
 /// Maximum length of an answer that is read, in bytes.
@@ -38,6 +41,8 @@ pub(super) enum Reason {
     False,
     /// A server that works has answered the query with an error.
     Query,
+    /// A captured value does not fit into its place in the request.
+    Unsendable,
     Other,
 }
 
@@ -66,6 +71,10 @@ pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Resu
         let deadline = Instant::now() + request.timeout.0;
         let machine = machines.next();
         let result = attempt(request, Placeholders { machine, number: Some(number), captures }, deadline);
+        if let Err(Failed { reason: Reason::Unsendable, text }) = &result {
+            // This is a mistake in the file, which must not count as an outage or as lost data.
+            runtime::current().fail(Cause::Setup { message: text.clone() }, None);
+        }
         attempts_left -= 1;
         if result.is_ok() || attempts_left == 0 {
             let prefix = machine.map(|machine| format!("{machine}: ")).unwrap_or_default();
@@ -83,9 +92,9 @@ pub(super) fn examine(
     request: &Request,
     values: Placeholders<'_>,
 ) -> Result<Option<(&'static str, String)>, (&'static str, String)> {
-    pattern(request, values).map_err(|reason| ("expect", reason))?;
+    pattern(request, values).map_err(|failed| ("expect", failed.text))?;
     if let Some(url) = &request.http {
-        let uri = http_request(request, url, values)?.uri().clone();
+        let uri = http_request(request, url, values).map_err(|(key, failed)| (key, failed.text))?.uri().clone();
         return Ok(Some(("http", uri.host().unwrap_or_default().to_owned())));
     }
     let Some(address) = &request.tcp else { return Ok(None) };
@@ -99,15 +108,13 @@ pub(super) fn examine(
 pub(super) fn sample_captures(request: &Request, earlier: &[Capture]) -> Vec<Capture> {
     let pattern =
         pattern(request, Placeholders { machine: Some(""), number: Some(1), captures: earlier }).ok().flatten();
-    pattern.iter().flat_map(Regex::capture_names).flatten().map(|name| (name.to_owned(), "1".to_owned())).collect()
+    pattern.iter().flat_map(Regex::capture_names).flatten().map(|name| Capture::new(name, "1")).collect()
 }
 
-fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>, String> {
-    let literal: Vec<Capture> =
-        values.captures.iter().map(|(name, text)| (name.clone(), regex_lite::escape(text))).collect();
-    let values = Placeholders { captures: &literal, ..values };
-    let compiled = request.expect.as_ref().map(|expect| Regex::new(&values.fill(expect))).transpose();
-    compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a literal ([{{+*?"))
+fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>, Failed> {
+    let Some(expect) = &request.expect else { return Ok(None) };
+    let invalid = |error| format!("invalid regular expression: {error}; put a backslash before a literal ([{{+*?");
+    Ok(Some(Regex::new(&values.encode(expect, Place::Pattern)?).map_err(invalid)?))
 }
 
 fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, Failed> {
@@ -116,17 +123,17 @@ fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Re
     let Answer { text, silence, .. } = match (&request.http, &request.tcp, &request.command) {
         (Some(url), ..) => whole(by_http(request, url, values)?),
         (_, Some(address), _) => {
-            let sent = values.fill(request.send.as_deref().unwrap_or_default());
+            let sent = values.data(request.send.as_deref().unwrap_or_default(), None)?;
             tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline)?
         }
-        (.., Some(command)) => whole(by_command(command.0.iter().map(|word| values.fill(word)), deadline)?),
+        (.., Some(command)) => whole(by_command(&values.command(&command.0)?, deadline)?),
         _ => whole(request.login.get().expect("the check has found the server").ask(request, values)?),
     };
     let mismatch = |it: &Regex| Failed { reason: Reason::Mismatch, text: format!("no `{it}` in {}", quoted(&text)) };
     let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| mismatch(it))).transpose()?;
     let value = groups.as_ref().and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
     let names = pattern.iter().flat_map(Regex::capture_names).flatten();
-    let own = names.filter_map(|name| Some((name.to_owned(), groups.as_ref()?.name(name)?.as_str().to_owned())));
+    let own = names.filter_map(|name| Some(Capture::in_reply(name, &text, groups.as_ref()?.name(name)?.range())));
     Ok(Answer { text: value.to_owned(), silence, captures: own.chain(values.captures.iter().cloned()).collect() })
 }
 
@@ -147,20 +154,24 @@ fn http_request(
     request: &Request,
     url: &str,
     values: Placeholders<'_>,
-) -> Result<http::Request<String>, (&'static str, String)> {
-    let mut built = http::Request::new(values.fill(request.send.as_deref().unwrap_or_default()));
-    let uri = values.fill(url).parse::<http::Uri>().ok();
+) -> Result<http::Request<String>, (&'static str, Failed)> {
+    let content_type = request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+    let body = values.data(request.send.as_deref().unwrap_or_default(), content_type.map(|(_, value)| &**value));
+    let mut built = http::Request::new(body.map_err(|failed| ("send", failed))?);
+    let uri = values.encode(url, Place::Url).map_err(|failed| ("http", failed))?.parse::<http::Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")) && !url.contains('#'));
-    let invalid = || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`"));
+    let invalid = || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`").into());
     *built.uri_mut() = uri.ok_or_else(invalid)?;
 
     let method = request.method.as_deref().unwrap_or(if request.send.is_some() { "POST" } else { "GET" });
-    let invalid = |_| ("method", format!("invalid method `{method}`: expected one such as `PUT`"));
+    let invalid = |_| ("method", format!("invalid method `{method}`: expected one such as `PUT`").into());
     *built.method_mut() = method.to_ascii_uppercase().parse().map_err(invalid)?;
 
     for (name, value) in &request.headers {
-        let header = name.parse::<http::HeaderName>().ok().zip(values.fill(value).parse().ok());
-        let invalid = || ("headers", format!("invalid header `{name}`: remove colons, spaces and line breaks from it"));
+        let value = values.encode(value, Place::Header).map_err(|failed| ("headers", failed))?;
+        let header = name.parse::<http::HeaderName>().ok().zip(value.parse().ok());
+        let invalid =
+            || ("headers", format!("invalid header `{name}`: remove colons, spaces and line breaks from it").into());
         let (name, value) = header.ok_or_else(invalid)?;
         built.headers_mut().append(name, value);
     }
@@ -215,10 +226,10 @@ fn read_all(source: impl Read) -> io::Result<String> {
 }
 
 /// Runs a command, and returns its standard output.
-fn by_command(mut words: impl Iterator<Item = String>, deadline: Instant) -> Result<String, Failed> {
-    let program = words.next().expect("a command has a program");
-    let mut command = Command::new(&program);
-    command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+fn by_command(words: &[String], deadline: Instant) -> Result<String, Failed> {
+    let (program, arguments) = words.split_first().expect("a command has a program");
+    let mut command = Command::new(program);
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|error| format!("cannot start `{program}`: {error}"))?;
     match wait(&mut child, deadline) {
         Ok((status, output, _)) if status.success() => Ok(output),

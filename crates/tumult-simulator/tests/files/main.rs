@@ -1,7 +1,8 @@
-//! Runs experiment files against real servers, which must be in `PATH`: `scripts/servers.sh redis nginx postgres etcd nats`.
+//! Runs experiment files against real servers, which must be in `PATH`: `scripts/servers.sh redis nginx postgres mariadb etcd nats`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod captures;
 mod deployments;
 mod disks;
 mod drawn;
