@@ -130,7 +130,7 @@ fn mistakes_are_no_findings() {
         ("--check true sh -c 'touch a; exit 4'", "the program exits with 4"),
         ("--setup 'echo oops; exit 3' --check true touch a", "the setup exits with 3; correct it\noops"),
         ("--check true true", "the command changes no file"),
-        ("--check true missing-program", "executable not found in PATH"),
+        ("--check true missing-program", "cannot find the program `missing-program` in PATH"),
         ("--check ' ' touch a", "an empty script accepts every crash state"),
         ("--check true --faults slow-disk touch a", "`crash` plans its own faults"),
         ("--check true --states 0 touch a", "--states"),

@@ -6,6 +6,7 @@ mod crash;
 mod endings;
 mod instrumented;
 mod kinds;
+mod lookup;
 mod options;
 mod programs;
 mod requests;
@@ -266,7 +267,7 @@ fn invalid_input_is_refused_with_a_fix() {
         ("TUMULT_SEARCH=guided cargo tumult test --lib sleeps", 1, "TUMULT_SEARCH asks for a search"),
         (r#"cd "$OWN"; printf '#!/bin/sh\r\n' >dos; chmod +x dos; cargo tumult exec ./dos"#, 1, "carriage return"),
         ("cargo tumult exec", 2, "<PROGRAM>"),
-        ("cargo tumult exec -- no-such-program", 1, "executable not found in PATH"),
+        ("cargo tumult exec -- no-such-program", 1, "cannot find the program `no-such-program` in PATH"),
     ] {
         user.run(line).has(code, &[fix]);
     }

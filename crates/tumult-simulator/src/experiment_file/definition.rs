@@ -19,6 +19,7 @@ use super::servers::Server;
 use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
 use super::values::{Date, Named, Names, Span, Words};
+use crate::programs::Needs;
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -247,6 +248,8 @@ pub(super) struct Machine {
     pub(super) command: Words,
     /// The new release's command, which the `upgrade` fault switches to.
     pub(super) upgrade: Option<Words>,
+    #[serde(skip)]
+    pub(super) needs: BTreeMap<String, Needs>,
     pub(super) guard: Option<Guard>,
     /// Environment variables.
     #[serde(default)]
@@ -369,6 +372,8 @@ pub(super) struct Request {
     pub(super) tcp: Option<String>,
     /// A command that runs on the client's machine and must exit with 0.
     pub(super) command: Option<Words>,
+    #[serde(skip)]
+    pub(super) needs: Needs,
     /// The body of the HTTP request, or the text that is sent over TCP.
     pub(super) send: Option<String>,
     /// A regular expression to find in the reply. The value is its first group, or the whole reply if it has none.

@@ -1,12 +1,14 @@
 //! Finds the executables and the files that an experiment file names on the real machine.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use super::check::require;
 use super::definition::{Definition, keyed};
 use super::problem::Problem;
 use super::request::authorities;
+use super::values::Words;
+use crate::programs::{self, Needs};
 
 /// Replaces the names of programs and real files by absolute paths. Relative paths begin in `folder`.
 pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
@@ -29,13 +31,18 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         }
     }
     for (key, machine) in keyed("machines", &mut definition.machines) {
-        machine.upgrade.iter_mut().try_for_each(|words| program(&format!("{key}.upgrade"), &mut words.0[0], folder))?;
-        program(&format!("{key}.command"), &mut machine.command.0[0], folder)?;
+        let mut resolve = |key: &str, words: &mut Words| {
+            let needs = command(key, words, folder)?;
+            machine.needs.insert(words.0[0].clone(), needs);
+            Ok::<_, Problem>(())
+        };
+        machine.upgrade.iter_mut().try_for_each(|words| resolve(&format!("{key}.upgrade"), words))?;
+        resolve(&format!("{key}.command"), &mut machine.command)?;
         for (key, step) in keyed(&format!("{key}.prepare"), &mut machine.prepare) {
-            program(&key, &mut step.0[0], folder)?;
+            resolve(&key, step)?;
         }
-        if let Some(command) = machine.ready.as_mut().and_then(|ready| ready.command.as_mut()) {
-            program(&format!("{key}.ready.command"), &mut command.0[0], folder)?;
+        if let Some(words) = machine.ready.as_mut().and_then(|ready| ready.command.as_mut()) {
+            resolve(&format!("{key}.ready.command"), words)?;
         }
         for (simulated, real) in &mut machine.files {
             file(&format!("{key}.files.{simulated}"), real, folder)?;
@@ -45,8 +52,8 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         }
     }
     for (key, request) in definition.requests_mut() {
-        if let Some(command) = &mut request.command {
-            program(&format!("{key}.command"), &mut command.0[0], folder)?;
+        if let Some(words) = &mut request.command {
+            request.needs = command(&format!("{key}.command"), words, folder)?;
         }
         if let Some(path) = &mut request.ca {
             let key = format!("{key}.ca");
@@ -66,41 +73,28 @@ fn belongs_to_shell(word: &str) -> bool {
     !is_name || lookup.args(["-c", r#"command -v "$0""#, word]).env_clear().output().is_ok_and(|it| it.status.success())
 }
 
-fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
-    if name.contains('/') {
-        return file(key, name, folder);
-    }
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::env::split_paths(&folders).map(|folder| folder.join(&*name)).find(|path| path.is_file());
-    let missing = || format!("cannot find the program `{name}` in PATH; install it, or write its path");
-    let found = found.ok_or_else(|| Problem::at(key, missing()))?;
-    *name = absolute(key, &behind_shim(&found, folder).unwrap_or(found))?;
-    Ok(())
+/// Resolves the program of a command, and returns its needs.
+fn command(key: &str, words: &mut Words, folder: &Path) -> Result<Needs, Problem> {
+    program(key, &mut words.0[0], folder)?;
+    Ok(Needs::of(Path::new(&words.0[0]), folder))
 }
 
-/// Asks a version manager such as pyenv, asdf or mise for the program that one of its wrappers starts in this folder.
-fn behind_shim(wrapper: &Path, folder: &Path) -> Option<PathBuf> {
-    let root = wrapper.parent().filter(|it| it.ends_with("shims"))?.parent()?;
-    let name = root.file_name()?.to_str()?.trim_start_matches('.');
-    let manager = Some(root.join("bin").join(name)).filter(|it| it.is_file()).unwrap_or_else(|| name.into());
-    let answer = Command::new(manager).arg("which").arg(wrapper.file_name()?).current_dir(folder).output().ok()?;
-    Some(PathBuf::from(String::from_utf8(answer.stdout).ok()?.trim_end())).filter(|it| it.is_file())
+fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
+    let found = programs::find(Path::new(name), folder).map_err(|reason| Problem::at(key, reason))?;
+    *name = as_text(key, &found)?;
+    Ok(())
 }
 
 fn file(key: &str, path: &mut String, folder: &Path) -> Result<(), Problem> {
-    *path = absolute(key, &folder.join(&*path))?;
+    let joined = folder.join(&*path);
+    *path = as_text(key, &programs::absolute(&joined).map_err(|error| unusable(key, &joined, &error))?)?;
     Ok(())
 }
 
-/// Returns the absolute form of an existing path. A link at its end stays, because some programs act by their name.
-fn absolute(key: &str, path: &Path) -> Result<String, Problem> {
-    let problem = |reason: &dyn std::fmt::Display| {
-        Problem::at(key, format!("cannot use `{}`: {reason}; correct the path", path.display()))
-    };
-    let found = path.metadata().and_then(|_| match path.parent().zip(path.file_name()) {
-        Some((folder, name)) => Ok(Path::new(".").join(folder).canonicalize()?.join(name)),
-        None => path.canonicalize(),
-    });
-    let found = found.map_err(|error| problem(&error))?;
-    found.into_os_string().into_string().map_err(|_| problem(&"it is not UTF-8"))
+fn as_text(key: &str, path: &Path) -> Result<String, Problem> {
+    path.to_str().map(str::to_owned).ok_or_else(|| unusable(key, path, &"it is not UTF-8"))
+}
+
+fn unusable(key: &str, path: &Path, reason: &dyn std::fmt::Display) -> Problem {
+    Problem::at(key, format!("cannot use `{}`: {reason}; correct the path", path.display()))
 }

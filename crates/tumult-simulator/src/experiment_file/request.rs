@@ -8,6 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use regex_lite::Regex;
+use tumult_executables::{Executable, Invocation};
 use tumult_runtime::runtime;
 use tumult_sim::Cause;
 use ureq::http;
@@ -18,6 +19,7 @@ use super::placeholders::{Capture, Placeholders};
 use super::problem::printable;
 use super::quoting::Place;
 use super::tcp;
+use crate::programs::Needs;
 
 /// Maximum length of an answer that is read, in bytes.
 pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
@@ -126,7 +128,7 @@ fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Re
             let sent = values.data(request.send.as_deref().unwrap_or_default(), None)?;
             tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline)?
         }
-        (.., Some(command)) => whole(by_command(&values.command(&command.0)?, deadline)?),
+        (.., Some(command)) => whole(by_command(&values.command(&command.0)?, &request.needs, deadline)?),
         _ => whole(request.login.get().expect("the check has found the server").ask(request, values)?),
     };
     let mismatch = |it: &Regex| Failed { reason: Reason::Mismatch, text: format!("no `{it}` in {}", quoted(&text)) };
@@ -226,9 +228,15 @@ fn read_all(source: impl Read) -> io::Result<String> {
 }
 
 /// Runs a command, and returns its standard output.
-fn by_command(words: &[String], deadline: Instant) -> Result<String, Failed> {
+fn by_command(words: &[String], needs: &Needs, deadline: Instant) -> Result<String, Failed> {
     let (program, arguments) = words.split_first().expect("a command has a program");
+    if !needs.readable.is_empty() {
+        let invocation =
+            Invocation { program: program.into(), read_only: needs.readable.clone(), ..Invocation::default() };
+        Executable::find(invocation)?.mount();
+    }
     let mut command = Command::new(program);
+    command.envs(needs.path.iter().map(|path| ("PATH", path)));
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|error| format!("cannot start `{program}`: {error}"))?;
     match wait(&mut child, deadline) {

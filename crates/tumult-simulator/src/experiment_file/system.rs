@@ -108,7 +108,9 @@ fn server(machine: &Machine, name: &str) -> Command {
 fn command(machine: &Machine, name: &str, words: &Words) -> Command {
     let values = Placeholders { machine: Some(name), ..Placeholders::default() };
     let (program, arguments) = words.0.split_first().expect("a command has a program");
-    let command = process::command(program)
+    let needs = machine.needs.get(program).cloned().unwrap_or_default();
+    let command = needs
+        .apply(process::command(program))
         .args(arguments.iter().map(|word| values.fill(word)))
         .envs(machine.env.iter().map(|(name, value)| (name, values.fill(value))));
     let command = machine.user.iter().fold(command, Command::user);

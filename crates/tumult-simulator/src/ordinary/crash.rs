@@ -14,7 +14,6 @@ use std::time::Duration;
 use serde::Deserialize;
 use tumult_base::judge::Obligation;
 use tumult_base::{Effect, ProcessId};
-use tumult_executables::installed_with;
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::world::World;
 use tumult_runner::search::{CauseOptions, search_causes};
@@ -26,7 +25,7 @@ use tumult_sim::{Cause, Sim};
 
 use super::changes::Changes;
 use super::request::Request;
-use super::tools::variables_of_shell;
+use crate::programs;
 
 /// The only process of a run.
 const MACHINE: ProcessId = ProcessId(0);
@@ -136,11 +135,12 @@ fn compares_nothing(check: &str) -> bool {
 impl Commands {
     fn of(search: &Search, request: &Request) -> Self {
         // The scripts find the same programs as the user's shell.
-        let path = variables_of_shell().find(|(name, _)| name == "PATH").map(|(_, path)| path).unwrap_or_default();
-        let path = request.variables.iter().rfind(|(name, _)| name == "PATH").map_or(&path, |(_, path)| path);
-        let folders = std::env::split_paths(path).filter(|folder| folder.is_absolute());
-        let folders = folders.flat_map(|folder| installed_with(&folder).into_iter().chain([folder]));
-        let readable: BTreeSet<PathBuf> = folders.filter(|folder| folder.is_dir()).collect();
+        let given = request.variables.iter().rfind(|(name, _)| name == "PATH");
+        let folders = given.map_or_else(programs::users_path, |(_, path)| std::env::split_paths(path).collect());
+        let folders = programs::without_shims(&folders, &request.directory, None);
+        let path = &folders.iter().map(|folder| folder.to_string_lossy()).collect::<Vec<_>>().join(":");
+        let readable: BTreeSet<PathBuf> =
+            folders.iter().filter(|it| it.is_absolute()).flat_map(|it| programs::installation(it)).collect();
         let complete = |command: Command| {
             let command = request.user.iter().fold(command.env("PATH", path), Command::user);
             readable.iter().fold(command, Command::read_only)
@@ -148,7 +148,7 @@ impl Commands {
         let variables = format!("read -r STATUS <{STATUS}; export STATUS PRINTED={PRINTED}; ");
         Self {
             setup: search.setup.as_ref().map(|setup| complete(shell("setup", "", setup))),
-            program: complete(process::command(&request.program).args(&request.arguments)),
+            program: complete(request.needs.apply(process::command(&request.program)).args(&request.arguments)),
             check: complete(shell("check", &variables, &search.check)),
         }
     }

@@ -59,7 +59,7 @@ struct Judged {
 /// Returns the message for an invalid request, and for a test that could not start.
 pub(crate) fn run(request: &str) -> Result<Ended, String> {
     tumult_interpose::simulate_only_executables();
-    let request = Request::parse(request)?;
+    let request = Request::parse(request)?.resolved()?;
     let machine = simulation::machine(&request)?;
     if let Some(search) = &request.crash {
         return crash::search(search, &request, &machine.ordinary).map(|it| it.map_or(Ended::Incomplete, Ended::from));

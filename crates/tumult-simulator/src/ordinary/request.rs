@@ -9,6 +9,7 @@ use tumult_runner::search::census;
 use tumult_sim::search::TestDecl;
 
 use super::variations::Kind;
+use crate::programs::{self, Needs};
 
 /// The default number of seeds, and that of a search which a time budget ends.
 const SEEDS: u64 = 20;
@@ -28,6 +29,8 @@ pub(super) struct Request {
     /// The options with which `cargo tumult replay` finds the test, quoted for a shell.
     options: String,
     pub(super) program: PathBuf,
+    #[serde(skip)]
+    pub(super) needs: Needs,
     pub(super) arguments: Vec<String>,
     pub(super) variables: Vec<(String, String)>,
     /// The passwords and tokens in the options and the arguments.
@@ -121,6 +124,20 @@ impl Request {
             (theirs, ours) if theirs == ours => Ok(request),
             (theirs, ours) => Err(format!("cargo-tumult {theirs} cannot use tumult-simulator {ours}; {FIX}")),
         }
+    }
+
+    /// Replaces the name of a program by its path. Cargo has already found that of a test.
+    pub(super) fn resolved(mut self) -> Result<Self, String> {
+        if !self.is_test {
+            self.program = programs::find(&self.program, &self.directory)?;
+            self.needs = Needs::of(&self.program, &self.directory);
+            // The machine has these folders already, and the user's `--env PATH` has priority.
+            self.needs
+                .readable
+                .retain(|path| !self.folders.iter().chain([&self.directory]).any(|it| path.starts_with(it)));
+            self.needs.path.take_if(|_| self.variables.iter().any(|(name, _)| name == "PATH"));
+        }
+        Ok(self)
     }
 
     /// Returns the declaration of the test. It is static, and this process runs only one.

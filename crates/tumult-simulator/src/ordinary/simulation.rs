@@ -39,8 +39,10 @@ pub(super) struct Machine {
 
 /// Returns the machine of the request.
 pub(super) fn machine(request: &Request) -> Result<Machine, String> {
+    let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
     let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
-    let Tools { readable, variables } = cargo.map(|(_, path)| Tools::beside(path.as_ref())).unwrap_or_default();
+    let Tools { readable, variables } =
+        cargo.map(|(_, path)| Tools::beside(path.as_ref(), &request.directory, scans.as_deref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
     let servers = request.servers.as_ref().map(|it| TestServers::new(it, request.machine_name())).transpose()?;
     let mut secrets = servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
@@ -59,7 +61,6 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
         .envs(variables)
         .envs(request.is_test.then_some((SIMULATED, "1")))
         .faults(faults.map_err(|error| error.to_string())?);
-    let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
     Ok(Machine {
         ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder),
         servers,
@@ -76,7 +77,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     let mut command = if request.must_fail {
         process::command("/bin/sh").args(["-c", r#"! "$0""#]).arg(&request.program)
     } else {
-        process::command(&request.program).args(&request.arguments)
+        request.needs.apply(process::command(&request.program)).args(&request.arguments)
     };
     let names = request.group.iter().map(|member| &member.name).chain(&request.earlier);
     let mut names: Vec<String> = names.filter(|name| chosen.contains(&variations::of_test(name))).cloned().collect();

@@ -6,9 +6,8 @@ use std::env;
 use std::path::{Path, PathBuf};
 
 use super::cargo_config;
+use crate::programs::{self, STANDARD, is_standard};
 
-/// The `PATH` of each simulated machine.
-const STANDARD: [&str; 3] = ["/usr/local/bin", "/usr/bin", "/bin"];
 /// The parts of cargo's home that a build reads.
 const OF_HOME: [&str; 3] = ["bin", "git", "registry"];
 /// The beginnings of the variables without which a test's own cargo would build everything again.
@@ -22,15 +21,21 @@ pub(super) struct Tools {
 }
 
 impl Tools {
-    /// Finds the tools that belong to this executable of cargo.
-    pub(super) fn beside(cargo: &Path) -> Self {
+    /// Finds the tools that belong to this executable of cargo, for a test in `directory`. Tests share the `cache`.
+    pub(super) fn beside(cargo: &Path, directory: &Path, cache: Option<&Path>) -> Self {
         let (home, own) = (cargo_config::home().unwrap_or_default(), cargo.parent());
         let is_safe = |path: &PathBuf| {
             let real_home = home.canonicalize().unwrap_or_default();
             path.is_absolute() && path.canonicalize().is_ok_and(|real| !real_home.starts_with(real))
         };
         let toolchain = own.and_then(Path::parent).filter(|folder| folder.join("lib/rustlib").is_dir());
-        let of_user: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
+        let with_shims = programs::users_path();
+        let of_user = programs::without_shims(&with_shims, directory, cache);
+        // Next to a folder such as `~/.local/bin` is the user's own data, which a test does not get.
+        let needs = |folder: &PathBuf| {
+            if with_shims.contains(folder) { programs::packages_around(folder) } else { programs::installation(folder) }
+        };
+        let needed: Vec<PathBuf> = of_user.iter().flat_map(needs).collect();
         // The proxies of rustup would need its settings.
         let first = own.filter(|own| !is_standard(own)).map(Path::to_owned);
         let folders: Vec<PathBuf> = first.into_iter().chain(of_user).filter(is_safe).collect();
@@ -44,7 +49,7 @@ impl Tools {
         ];
         let of_builds = variables_of_shell().filter(|(name, _)| OF_BUILDS.iter().any(|start| name.starts_with(start)));
         Self {
-            readable: others.filter(is_safe).chain(folders).collect(),
+            readable: others.chain(needed).filter(is_safe).chain(folders).collect(),
             variables: variables.map(|(name, value)| (name.to_owned(), value)).into_iter().chain(of_builds).collect(),
         }
     }
@@ -53,10 +58,6 @@ impl Tools {
 /// Returns the variables of this process that are text.
 pub(super) fn variables_of_shell() -> impl Iterator<Item = (String, String)> {
     env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
-}
-
-fn is_standard(folder: &Path) -> bool {
-    STANDARD.iter().any(|it| folder == Path::new(it))
 }
 
 /// Returns a `PATH` that finds the same programs as these folders. The standard ones come as early as possible: each folder in
