@@ -315,3 +315,29 @@ pub(crate) fn replay_command(token: &str, options: Option<&str>) -> String {
 pub(crate) fn total(numbers: impl IntoIterator<Item = u64>) -> u64 {
     numbers.into_iter().fold(0, u64::saturating_add)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn unit_of_an_old_summary_follows_from_its_other_fields() {
+        let file = std::env::temp_dir().join(format!("tumult-unit-{}.json", std::process::id()));
+        for (fields, unit) in [
+            (json!({}), "seed"),
+            (json!({ "invocation": "a" }), "run"),
+            (json!({ "invocation": "a", "seeds": 1 }), "seed"),
+            (json!({ "invocation": "a", "progress": { "last_new_seed": 1, "can_be_guided": true } }), "seed"),
+            (json!({ "invocation": "a", "counts_runs": false }), "seed"),
+            (json!({ "counts_runs": true }), "run"),
+        ] {
+            let mut summary = json!(crate::table::tests::summary());
+            summary.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+            fs::write(&file, summary.to_string()).unwrap();
+            assert_eq!(Record::read(&file).unwrap().unit(), unit, "{fields}");
+        }
+        fs::remove_file(file).unwrap();
+    }
+}

@@ -60,8 +60,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let source = TestSource::find(&before, *number as usize).ok_or_else(unsuitable)?;
     let (name, module) = (args.name.identifier(), id.to_lowercase());
     let converts = name == record.name;
-    let is_taken = |name: &String| !(converts && *name == record.name) && before.contains(&format!("fn {name}("));
-    if let Some(name) = source.new_functions(name).into_iter().find(is_taken) {
+    if let Some(name) = taken_name(&before, source.new_functions(name), converts.then_some(name)) {
         return Err(refused(&format!("its file already has a function `{name}`; choose another name")));
     }
 
@@ -124,4 +123,24 @@ fn write(spec: &Path, description: &str, file: &Path, source: &str) -> Result<()
     }
     let written = fs::write(spec, format!("{description}\n")).map_err(|e| failed("write", spec, &e));
     written.and_then(|()| replace(file, source)).inspect_err(|_| _ = fs::remove_file(spec))
+}
+
+/// Returns the first of the `new` functions that a file already has, apart from the `replaced` one.
+fn taken_name(file: &str, new: Vec<String>, replaced: Option<&str>) -> Option<String> {
+    new.into_iter().find(|name| Some(&**name) != replaced && file.contains(&format!("fn {name}(")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn name_is_taken_unless_its_function_is_replaced() {
+        let file = "#[sim::test] fn lost() {}\nfn helper() {}\nfn late_main() {}\n";
+        let source = TestSource::find(file, 1).unwrap();
+        let taken = |name, replaced| taken_name(file, source.new_functions(name), replaced);
+        assert_eq!(taken("helper", None).as_deref(), Some("helper"));
+        assert_eq!(taken("late", None).as_deref(), Some("late_main"));
+        assert_eq!([taken("help", None), taken("lost", Some("lost"))], [None, None]);
+    }
 }

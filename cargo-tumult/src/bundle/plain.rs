@@ -65,3 +65,21 @@ impl<'a> PlainKeys<'a> {
         ]
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A crate of macros can export no constants, so this test reads its source.
+    #[test]
+    fn keys_of_tokio_and_the_default_flavor_are_those_of_the_attribute() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tumult-macros/src/ordinary.rs");
+        let source = std::fs::read_to_string(path).unwrap();
+        let list = format!("const OF_TOKIO: [Key; {}] = [{}];", OF_TOKIO.len(), OF_TOKIO.join(", ").to_uppercase());
+        let attribute = PlainKeys::default().runtime_attribute();
+        let flavor = format!(".then(|| quote!({},))", attribute.split(['(', ')']).nth(1).unwrap());
+        for copy in [list, flavor] {
+            assert!(source.contains(&copy), "{path} lacks `{copy}`; change both files alike");
+        }
+    }
+}
