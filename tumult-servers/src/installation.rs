@@ -17,15 +17,8 @@ impl Package {
     pub(crate) fn find(&self, chosen: Option<&Path>) -> PathBuf {
         let Self { program, install, .. } = self;
         let wanted = chosen.unwrap_or(Path::new(program));
-        #[expect(clippy::disallowed_methods, reason = "it only decides where the server is installed")]
-        let path = std::env::var_os("PATH").unwrap_or_default();
-        let (found, reason) = if wanted.components().count() > 1 {
-            (wanted.is_file().then(|| wanted.to_owned()), "there is no such file")
-        } else {
-            let folders = std::env::split_paths(&path).chain(std::iter::once_with(self.folders).flatten());
-            (folders.map(|folder| folder.join(wanted)).find(|file| file.is_file()), "it is not in PATH")
-        };
-        let Some(found) = found else {
+        let Some(found) = search(wanted, self.folders) else {
+            let reason = if wanted.components().count() > 1 { "there is no such file" } else { "it is not in PATH" };
             panic!(
                 "failed to find `{}`: {reason}; install it with {install}, or pass the path of `{program}` to `executable`",
                 wanted.display()
@@ -33,4 +26,15 @@ impl Package {
         };
         found
     }
+}
+
+/// Returns the absolute or relative path `wanted` if it is a file, or looks for that name in `PATH` and then in `folders`.
+pub(crate) fn search(wanted: &Path, folders: fn() -> Vec<PathBuf>) -> Option<PathBuf> {
+    if wanted.components().count() > 1 {
+        return wanted.is_file().then(|| wanted.to_owned());
+    }
+    #[expect(clippy::disallowed_methods, reason = "it only decides where the program is installed")]
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders = std::env::split_paths(&path).chain(std::iter::once_with(folders).flatten());
+    folders.map(|folder| folder.join(wanted)).find(|file| file.is_file())
 }

@@ -30,6 +30,7 @@ mod mariadb;
 mod nats;
 mod options;
 mod postgres;
+mod preparation;
 mod redis;
 mod servers;
 #[cfg(feature = "workloads")]

@@ -1,5 +1,6 @@
 //! A single server of `MariaDB`.
 
+use std::ffi::OsStr;
 use std::fmt::Display;
 use std::path::PathBuf;
 
@@ -8,10 +9,14 @@ use tumult_sim::process::command;
 
 use crate::installation::Package;
 use crate::options::Options;
+use crate::preparation::{Preparation, shell_word, url_part};
 use crate::servers::{Endpoint, Node, Servers};
 
-const PACKAGE: Package =
-    Package { program: "mariadbd", folders: || vec!["/usr/sbin".into()], install: "`apt install mariadb-server-core`" };
+const PACKAGE: Package = Package {
+    program: "mariadbd",
+    folders: || vec!["/usr/sbin".into(), "/usr/libexec".into()],
+    install: "`apt install mariadb-server-core` or `dnf install mariadb-server`",
+};
 const ENDPOINT: Endpoint = Endpoint {
     #[cfg(feature = "workloads")]
     protocol: crate::workloads::Protocol::Mysql,
@@ -32,6 +37,9 @@ const SETTINGS: [&str; 8] = [
     "--innodb-log-file-size=4M",
     "--innodb-buffer-pool-size=16M",
 ];
+/// Ends the server's command in a shell script, and waits until the server listens.
+const IN_BACKGROUND: &str =
+    "--pid-file=/tmp/mariadb.pid &\nuntil [ -s /tmp/mariadb.pid ]; do kill -0 $!; sleep 0.1; done";
 
 /// `MariaDB` 10.5 or later, with the empty database `test`. It is ready when it accepts connections.
 ///
@@ -48,16 +56,23 @@ pub struct MariaDb {
     name: String,
     executable: Option<PathBuf>,
     options: Options,
-    statements: Vec<String>,
+    database: Option<String>,
+    preparation: Preparation<String>,
 }
 
 impl MariaDb {
     /// Creates a preset with the given host name.
     pub fn new(name: impl Into<String>) -> Self {
-        Self { name: name.into(), executable: None, options: Options::default(), statements: vec![] }
+        Self {
+            name: name.into(),
+            executable: None,
+            options: Options::default(),
+            database: None,
+            preparation: Preparation::new(),
+        }
     }
 
-    /// Sets the executable to use instead of the `mariadbd` in `PATH` or `/usr/sbin`.
+    /// Sets the executable to use instead of the `mariadbd` in `PATH`, `/usr/sbin` or `/usr/libexec`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
@@ -73,9 +88,28 @@ impl MariaDb {
         self
     }
 
-    /// Runs one statement in the `test` database while the disk is being prepared, after any statements added earlier.
+    /// Adds a database with this name, which `sql` and `migrate` use instead of `test`. [`Servers::url`] still uses `test`.
+    pub fn database(self, name: impl Into<String>) -> Self {
+        Self { database: Some(name.into()), ..self }
+    }
+
+    /// Runs one statement in the database while the disk is being prepared, after any statements added earlier.
     pub fn sql(mut self, statement: impl Into<String>) -> Self {
-        self.statements.push(statement.into());
+        self.preparation.add_sql(statement.into());
+        self
+    }
+
+    /// Runs a project's own migration command, as [`Postgres::migrate`](crate::Postgres::migrate) does.
+    ///
+    /// # Panics
+    /// Panics if `command` is empty.
+    #[track_caller]
+    pub fn migrate(
+        mut self,
+        project: impl Into<PathBuf>,
+        command: impl IntoIterator<Item = impl AsRef<OsStr>>,
+    ) -> Self {
+        self.preparation.add_command(project.into(), command);
         self
     }
 
@@ -89,18 +123,30 @@ impl MariaDb {
         let executable = found.canonicalize().unwrap_or(found);
         let options = self.options.written(|name, value| format!("--{name}={value}"));
         let flags: Vec<_> = SETTINGS.map(String::from).into_iter().chain(options).collect();
-        let statements =
-            ["CREATE DATABASE test", "USE test"].into_iter().chain(self.statements.iter().map(String::as_str));
-        let script: Vec<_> =
-            statements.map(|statement| format!("{};\n", statement.trim().trim_end_matches(';'))).collect();
-        let bootstrap = command("/bin/sh")
-            .args(["-c", r#"exec "$0" "$@" --bootstrap < /tmp/bootstrap.sql"#])
-            .arg(&executable)
-            .args(&flags)
-            .file_with("/tmp/bootstrap.sql", script.concat())
-            .current_dir("/data")
-            .read_only(executable.with_file_name(".."));
-        let server = command(&executable).args(&flags).prepare(bootstrap).ready_on_output("ready for connections");
+        let shell = command("/bin/sh").read_only(executable.with_file_name(".."));
+        let bootstrap = |first: &[String], rest: &[String]| {
+            let script: Vec<_> =
+                first.iter().chain(rest).map(|it| format!("{};\n", it.trim().trim_end_matches(';'))).collect();
+            let step = shell.clone().args(["-c", r#"exec "$0" "$@" --bootstrap < /tmp/bootstrap.sql"#]);
+            step.arg(&executable).args(&flags).file_with("/tmp/bootstrap.sql", script.concat()).current_dir("/data")
+        };
+        let database = self.database.as_deref().unwrap_or("test");
+        let quoted = format!("`{}`", database.replace('`', "``"));
+        let mut creation = vec!["CREATE DATABASE test".into(), "USE test".into()];
+        if self.database.is_some() {
+            creation.extend([format!("CREATE DATABASE IF NOT EXISTS {quoted}"), format!("USE {quoted}")]);
+        }
+        let mut server = command(&executable).args(&flags).prepare(bootstrap(&creation, &self.preparation.first));
+        for (migration, statements) in &self.preparation.later {
+            let words: Vec<_> = flags.iter().map(shell_word).collect();
+            let start = format!("{} {} {IN_BACKGROUND}", shell_word(&executable), words.join(" "));
+            let url = format!("mysql://root@127.0.0.1:3306/{}", url_part(database));
+            server = server.prepare(migration.step(shell.clone(), &start, "kill $!; wait $!", &url));
+            if !statements.is_empty() {
+                server = server.prepare(bootstrap(&[format!("USE {quoted}")], statements));
+            }
+        }
+        let server = server.ready_on_output("ready for connections");
         Servers::new(vec![Node::declare(sim, &self.name, ENDPOINT, server)])
     }
 }

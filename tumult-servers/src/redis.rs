@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use tumult_sim::Sim;
 use tumult_sim::process::{Command, command};
 
-use crate::installation::Package;
+use crate::installation::{Package, search};
 use crate::options::Options;
 use crate::servers::{Endpoint, Node, Servers, start_together};
 
 const PACKAGE: Package = Package {
     program: "redis-server",
     folders: Vec::new,
-    install: "`apt install redis-server` or `conda install -c conda-forge redis-server`",
+    install: "`apt install redis-server`, `dnf install valkey` or `conda install -c conda-forge redis-server`",
 };
 const ENDPOINT: Endpoint = Endpoint {
     #[cfg(feature = "workloads")]
@@ -79,7 +79,7 @@ impl Redis {
         Self { repairs_at_start: true, ..self }
     }
 
-    /// Sets the executable to use, such as `valkey-server`, instead of the `redis-server` in `PATH`.
+    /// Sets the executable to use instead of the `redis-server`, or else the `valkey-server`, in `PATH`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
@@ -115,7 +115,9 @@ impl Redis {
     /// sentinels but no sentinels.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
-        let executable = PACKAGE.find(self.executable.as_deref());
+        let installed =
+            || [PACKAGE.program, "valkey-server"].iter().find_map(|it| search(it.as_ref(), PACKAGE.folders));
+        let executable = PACKAGE.find(self.executable.clone().or_else(installed).as_deref());
         let launcher = if self.repairs_at_start { self.repair_and_start(&executable) } else { command(&executable) };
         // The settings are in files, because a sentinel rewrites them at a failover.
         let settings = self.options.lines(|name, value| match value {

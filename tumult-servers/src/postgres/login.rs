@@ -1,5 +1,7 @@
 //! The user, the password and the database of an application.
 
+use crate::preparation::url_part;
+
 /// The user and the database that each server has.
 const BUILT_IN: &str = "postgres";
 
@@ -25,9 +27,27 @@ impl Login {
             (self.user != BUILT_IN).then(|| format!("CREATE USER {user} SUPERUSER")),
             password.map(|it| format!("ALTER USER {user} PASSWORD '{it}'; CREATE USER tumult_check SUPERUSER")),
             (self.database != BUILT_IN).then(|| format!("CREATE DATABASE {database} OWNER {user}")),
-            (*self != Self::default()).then(|| format!(r"\connect {database} {user}")),
+            (*self != Self::default()).then(|| self.connect()),
         ];
         all.into_iter().flatten().collect()
+    }
+
+    /// Returns the command with which `psql` uses the database as the user.
+    pub(super) fn connect(&self) -> String {
+        format!(r"\connect {} {}", quoted(&self.database), quoted(&self.user))
+    }
+
+    /// Returns the URL for a client on the machine of the server.
+    pub(super) fn local_url(&self) -> String {
+        let password = self.password.as_ref().map(|it| format!(":{}", url_part(it))).unwrap_or_default();
+        format!("postgresql://{}{password}@localhost:5432/{}", url_part(&self.user), url_part(&self.database))
+    }
+
+    /// Returns libpq's variables for the same client. Go's driver demands TLS unless `PGSSLMODE` is set.
+    pub(super) fn local_variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        let place = [("PGHOST", "localhost"), ("PGPORT", "5432"), ("PGSSLMODE", "disable")];
+        let names = [("PGUSER", &*self.user), ("PGDATABASE", &*self.database)];
+        place.into_iter().chain(names).chain(self.password.as_deref().map(|it| ("PGPASSWORD", it)))
     }
 
     /// Returns the line of `pg_hba.conf` that asks for the password. The method `md5` uses SCRAM where the server does.

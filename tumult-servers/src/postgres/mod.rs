@@ -3,8 +3,9 @@
 mod login;
 mod migrations;
 
+use std::ffi::OsStr;
 use std::fmt::Display;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tumult_sim::Sim;
 use tumult_sim::process::{Command, command};
@@ -13,12 +14,13 @@ use self::login::Login;
 use self::migrations::Migration;
 use crate::installation::Package;
 use crate::options::Options;
+use crate::preparation::{Preparation, shell_word};
 use crate::servers::{Endpoint, Node, Servers};
 
 const PACKAGE: Package = Package {
     program: "postgres",
-    folders: folders_of_debian,
-    install: "`apt install postgresql` or `conda install -c conda-forge postgresql`",
+    folders: || versioned_folders(Path::new("/usr")),
+    install: "`apt install postgresql`, `dnf install postgresql-server` or `conda install -c conda-forge postgresql`",
 };
 const ENDPOINT: Endpoint = Endpoint {
     #[cfg(feature = "workloads")]
@@ -60,7 +62,8 @@ pub struct Postgres {
     standby: Option<Replication>,
     executable: Option<PathBuf>,
     options: Options,
-    migrations: Vec<Migration>,
+    locale: Option<String>,
+    preparation: Preparation<Migration>,
     login: Login,
 }
 
@@ -82,7 +85,8 @@ impl Postgres {
             standby: None,
             executable: None,
             options,
-            migrations: vec![],
+            locale: None,
+            preparation: Preparation::new(),
             login: Login::default(),
         }
     }
@@ -93,8 +97,8 @@ impl Postgres {
         Self { standby: Some(replication), ..self }
     }
 
-    /// Sets the executable to use instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its
-    /// directory must also contain `initdb`, `pg_ctl` and `psql`.
+    /// Sets the executable to use instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql` and
+    /// `/usr/pgsql-*`. Its directory must also contain `initdb`, `pg_ctl` and `psql`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
@@ -107,6 +111,15 @@ impl Postgres {
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
         self
+    }
+
+    /// Sets the locale of all databases, which decides the order and the case of text. Default: `C`, which knows the case
+    /// only of ASCII letters.
+    ///
+    /// The name is one that `locale -a` lists, such as `C.UTF-8`. `PostgreSQL` 15 and later also accept an ICU collation
+    /// such as `en-US-x-icu`, which needs no installed locale.
+    pub fn locale(self, name: impl Into<String>) -> Self {
+        Self { locale: Some(name.into()), ..self }
     }
 
     /// Adds a superuser with this name, which runs the migrations. [`Servers::url`] still uses `postgres`.
@@ -130,17 +143,40 @@ impl Postgres {
 
     /// Runs SQL while the disk is being prepared, after any migrations and SQL added earlier.
     pub fn sql(mut self, statements: impl Into<String>) -> Self {
-        self.migrations.push(Migration::Text(statements.into()));
+        self.preparation.add_sql(Migration::Text(statements.into()));
         self
     }
 
     /// Runs a real SQL file, or all migrations in a real directory, while the disk is being prepared.
     ///
-    /// A directory's migrations are its `*.sql` files except `*.down.sql`, and the `up.sql` of its subdirectories,
-    /// as sqlx, refinery and Diesel write them. They run in the order of the numbers in their names. They are not
-    /// recorded in those tools' migration tables.
+    /// The directory can have the plain SQL layout of sqlx, Diesel, refinery, Flyway, Prisma, goose or another tool in
+    /// `docs/reference/migrations.md`. The migrations are not recorded in that tool's history table. For that, and for
+    /// migrations that are code, use [`migrate`](Self::migrate).
     pub fn migrations(mut self, path: impl Into<PathBuf>) -> Self {
-        self.migrations.push(Migration::Path(path.into()));
+        self.preparation.add_sql(Migration::Path(path.into()));
+        self
+    }
+
+    /// Runs a project's own migration command while the disk is being prepared, after any SQL added earlier.
+    ///
+    /// The command runs on the server's simulated machine, in the real directory `project`, which it can only read.
+    /// `DATABASE_URL`, libpq's variables, and `{url}` in an argument lead to the database. The command runs again only if
+    /// a file that it has used changes.
+    ///
+    /// ```no_run
+    /// # let mut sim = tumult_sim::Sim::new(1);
+    /// tumult_servers::Postgres::new("db").migrate(".", ["sqlx", "migrate", "run"]).declare(&mut sim);
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if `command` is empty.
+    #[track_caller]
+    pub fn migrate(
+        mut self,
+        project: impl Into<PathBuf>,
+        command: impl IntoIterator<Item = impl AsRef<OsStr>>,
+    ) -> Self {
+        self.preparation.add_command(project.into(), command);
         self
     }
 
@@ -148,7 +184,7 @@ impl Postgres {
     ///
     /// # Panics
     /// Panics if `PostgreSQL` is not installed, if the name is taken or is not a valid host name, or if a migration is
-    /// missing or fails.
+    /// missing, is unsupported or fails.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let server = self.prepared_server();
@@ -180,19 +216,35 @@ impl Postgres {
 
         // Each run restores the whole log, so its segments are small.
         let initdb = run(PACKAGE.find(Some(&tools.join("initdb"))))
-            .args(["--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C"])
+            .args(["--username=postgres", "--auth=trust", "--encoding=UTF8"])
+            .args(self.locale_flags())
             .args(["--no-sync", "--wal-segsize=1"]);
         let mut server = self.configure(run(executable)).prepare(initdb);
-        let all: Vec<_> =
-            self.login.commands().into_iter().map(Migration::Text).chain(self.migrations.clone()).collect();
-        if !all.is_empty() {
-            server = server.prepare(migrations::step(
-                self.configure(run("/bin/sh".into()).read_only(tools.join(".."))),
-                &tools,
-                &all,
-            ));
+        let shell = self.configure(run("/bin/sh".into()).read_only(tools.join("..")));
+        let login = self.login.commands().into_iter().map(Migration::Text);
+        let first: Vec<_> = login.chain(self.preparation.first.clone()).collect();
+        if !first.is_empty() {
+            server = server.prepare(migrations::step(shell.clone(), &tools, &first));
+        }
+        for (migration, sql) in &self.preparation.later {
+            let pg_ctl = |action| format!("{} {action} --silent --wait", shell_word(tools.join("pg_ctl")));
+            let client = shell.clone().envs(self.login.local_variables());
+            server = server.prepare(migration.step(client, &pg_ctl("start"), &pg_ctl("stop"), &self.login.local_url()));
+            if !sql.is_empty() {
+                let sql = [&[Migration::Text(self.login.connect())], &sql[..]].concat();
+                server = server.prepare(migrations::step(shell.clone(), &tools, &sql));
+            }
         }
         server
+    }
+
+    /// Returns the flags of `initdb` for the locale. Messages stay in English, because readiness depends on them.
+    fn locale_flags(&self) -> Vec<String> {
+        let Some(locale) = &self.locale else { return vec!["--locale=C".into()] };
+        match locale.strip_suffix("-x-icu") {
+            Some(tag) => vec!["--locale=C.UTF-8".into(), "--locale-provider=icu".into(), format!("--icu-locale={tag}")],
+            None => vec![format!("--locale={locale}"), "--lc-messages=C".into()],
+        }
     }
 
     /// Adds the configuration files. A later line overrides an earlier one.
@@ -207,10 +259,28 @@ impl Postgres {
     }
 }
 
-/// Returns the folders of the versions that Debian and Ubuntu have installed, the latest first.
-fn folders_of_debian() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let mut versions: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    versions.sort_unstable();
-    versions.iter().rev().map(|version| format!("/usr/lib/postgresql/{version}/bin").into()).collect()
+/// Returns the folders of the versions that packages for Debian and Red Hat have installed in `usr`, the latest first.
+fn versioned_folders(usr: &Path) -> Vec<PathBuf> {
+    let mut found = vec![];
+    for (parent, prefix) in [(usr.join("lib/postgresql"), ""), (usr.to_owned(), "pgsql-")] {
+        for entry in parent.read_dir().into_iter().flatten().flatten() {
+            let version = entry.file_name().to_str().and_then(|name| name.strip_prefix(prefix)?.parse::<u32>().ok());
+            found.extend(version.map(|version| (version, entry.path().join("bin"))));
+        }
+    }
+    found.sort();
+    found.into_iter().rev().map(|(_, folder)| folder).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "the test runs outside the simulation")]
+    fn latest_version_of_either_distribution_comes_first() {
+        let usr = std::env::temp_dir().join(format!("tumult-usr-{}", std::process::id()));
+        let all = ["pgsql-17/bin", "lib/postgresql/15/bin", "pgsql-9/bin", "local/bin"].map(|it| usr.join(it));
+        all.iter().try_for_each(std::fs::create_dir_all).unwrap();
+        assert_eq!(super::versioned_folders(&usr), all[..3]);
+        std::fs::remove_dir_all(usr).unwrap();
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use tumult_servers::{Etcd, Nats, Postgres, Redis};
+use tumult_servers::{Etcd, MariaDb, Nats, Postgres, Redis};
 
 use super::*;
 
@@ -46,6 +46,8 @@ fn invalid_settings_are_refused_with_their_fix() {
         (refusal(|sim| Redis::new("cache").sentinel_option("parallel-syncs", 1).declare(sim)), "call `sentinels(3)`"),
         (refusal(|sim| Postgres::new("db").migrations("missing").declare(sim)), "migrations `missing`: No such file"),
         (refusal(|sim| Postgres::new("db").migrations(folder("empty")).declare(sim)), "contains no `*.sql`"),
+        (refusal(|sim| Postgres::new("db").migrate(".", ["missing"]).declare(sim)), "migration command `missing`"),
+        (refusal(|sim| Postgres::new("db").migrate("missing", ["true"]).declare(sim)), "migrate in `missing`"),
     ] {
         assert_contains(&message, &[expected]);
     }
@@ -55,4 +57,14 @@ fn invalid_settings_are_refused_with_their_fix() {
 fn option_that_the_server_rejects_fails_the_run_with_its_output() {
     let message = refusal(|sim| Redis::new("cache").option("apendonly", "yes").declare(sim));
     assert_contains(&message, &["apendonly", "Bad directive"]);
+}
+
+#[test]
+fn migration_command_reaches_mariadb_and_must_succeed() {
+    let server = |script| MariaDb::new("db").database("shop").migrate(".", ["bash", "-c", script]);
+    assert_contains(&refusal(|sim| server("echo $DATABASE_URL; false").declare(sim)), &["127.0.0.1:3306/shop"]);
+    let mut sim = Sim::new(1);
+    server("read -n 1 </dev/tcp/127.0.0.1/3306").sql("CREATE TABLE orders (id int)").declare(&mut sim);
+    sim.client("client", async {});
+    sim.run();
 }
