@@ -295,6 +295,7 @@ impl Machine {
         all.each("--env", &self.variables).each("--folder", &self.folders).each("--user", &self.user);
         all.each("--clock-read", &self.clock_read);
         all.each("--server", &self.servers.options).each("--server-fault", &self.servers.faults);
+        all.each("--server-set", &self.servers.settings);
         all.0
     }
 }

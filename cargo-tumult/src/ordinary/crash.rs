@@ -29,6 +29,7 @@ const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 #[derive(Debug, Args)]
 #[command(mut_arg("faults", |faults| faults.hide(true)))]
 #[command(mut_arg("server", |server| server.hide(true)), mut_arg("server_fault", |fault| fault.hide(true)))]
+#[command(mut_arg("server_set", |setting| setting.hide(true)))]
 #[command(mut_arg("timeout", |timeout| timeout.help("Virtual time after which a run fails as hung [default: 1h]")))]
 pub(crate) struct Crash {
     /// The program to run (a path, or a name in PATH) and its arguments.

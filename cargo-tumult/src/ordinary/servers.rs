@@ -20,6 +20,11 @@ pub(super) struct Servers {
     /// sets its user, password, port and database; can be repeated.
     #[arg(long = "server", id = "server", value_name = "KIND|URL")]
     pub(super) options: Vec<String>,
+    /// Set a server's migrations, migrate, sql, locale or executable, such as 'postgres.migrate=sqlx migrate run';
+    /// can be repeated.
+    #[arg(long = "server-set", id = "server_set", value_name = "NAME.KEY=VALUE")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) settings: Vec<String>,
     /// Inject a server fault, such as 'at 20ms kill postgres for 1s'; can be repeated.
     #[arg(long = "server-fault", id = "server_fault", value_name = "FAULT")]
     pub(super) faults: Vec<String>,
@@ -35,7 +40,8 @@ pub(super) struct Servers {
 
 impl Servers {
     pub(super) fn is_empty(&self) -> bool {
-        self.options.is_empty() && self.faults.is_empty() && self.stored.is_empty() && self.machines.is_empty()
+        let has_no_options = self.options.is_empty() && self.settings.is_empty() && self.faults.is_empty();
+        has_no_options && self.stored.is_empty() && self.machines.is_empty()
     }
 
     /// Returns whether a table has set `servers` or `machines`, even to an empty list.

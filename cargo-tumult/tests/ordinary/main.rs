@@ -7,6 +7,7 @@ mod endings;
 mod instrumented;
 mod kinds;
 mod lookup;
+mod migrations;
 mod options;
 mod programs;
 mod requests;

@@ -71,6 +71,29 @@ fn url_chooses_the_login() {
 }
 
 #[test]
+fn redis_accepts_the_login_of_its_url() {
+    let user = User::new("servers redis login");
+    let exec = |server: &str, client: &str| {
+        user.run(&format!("cargo tumult exec --seed 1 --server {server} -- redis-cli -u {client} client info"))
+    };
+    for (url, parts) in [
+        ("redis://default:pw@localhost", ["user=default", "db=0"]),
+        ("redis://app:e%CC%81%22%20@localhost/20", ["user=app", "db=20"]),
+    ] {
+        exec(url, url).has(0, &parts);
+    }
+    assert!(exec("redis://app:pw@localhost", "redis://app:other@localhost").text.contains("WRONGPASS"));
+}
+
+#[test]
+fn valkey_stands_in_for_a_missing_redis() {
+    let link = r#"mkdir -p "$OWN/bin" && ln -s "$(command -v redis-server)" "$OWN/bin/valkey-server""#;
+    let exec =
+        r#"t=$(command -v tumult) c=$(command -v redis-cli); PATH="$OWN/bin" $t exec --seed 1 --server redis $c ping"#;
+    User::new("servers valkey").run(&format!("{link}; {exec}")).has(0, &["PONG"]);
+}
+
+#[test]
 fn unnoticed_crashes_servers_and_faults_warn() {
     let user = User::new("servers unnoticed");
     test(&user, "--seeds 1 --strict outlives").has(1, &["worker ended by exit(124)"]);

@@ -7,7 +7,7 @@
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
 //! | `launch`, `failure_mode` | start the search, or those of `repro` and `prevent` |
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
-//! | `test_servers` | gives the same machines to `test` and `exec` |
+//! | `test_servers`, `server_url` | give the same machines to `test` and `exec` |
 //! | `servers`, `s3`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
 //! | `consistency` | ready workloads, with which a file can run as a test instead |
 //! | `client`, `request`, `tcp`, `login`, `results` | the processes of workloads and probes, their requests, and the answers |
@@ -43,6 +43,7 @@ mod restart;
 mod results;
 mod s3;
 mod secrets;
+mod server_url;
 mod servers;
 mod settings;
 mod surprises;

@@ -15,6 +15,8 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
     for (key, server) in keyed("servers", &mut definition.servers) {
         server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
         server.migrations.iter_mut().try_for_each(|path| file(&format!("{key}.migrations"), path, folder))?;
+        server.migrate.iter_mut().try_for_each(|words| program(&format!("{key}.migrate"), &mut words.0[0], folder))?;
+        server.project = folder.into();
     }
     for (key, it) in keyed("consistency", &mut definition.consistency) {
         for (operation, line) in it.commands.iter_mut().flatten() {

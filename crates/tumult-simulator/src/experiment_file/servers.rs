@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::num::{NonZeroU8, NonZeroU16};
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use serde::Deserialize;
@@ -14,6 +15,10 @@ use super::check::require;
 use super::login::Login;
 use super::problem::Problem;
 use super::s3;
+use super::values::Words;
+
+/// The number of databases that Redis has by default.
+const REDIS_DATABASES: u32 = 16;
 
 /// A server preset: a single server or a cluster.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -39,7 +44,15 @@ pub(super) struct Server {
     sql: Option<String>,
     /// Postgres: an SQL file or a directory of migrations, which runs before `sql`.
     pub(super) migrations: Option<String>,
-    /// Postgres and Mariadb: the application's user. Default: `postgres` or `root`.
+    /// Postgres and Mariadb: the project's own migration command, which runs once, after `migrations` and before `sql`.
+    /// `DATABASE_URL`, and `{url}` in an argument, lead to the database.
+    pub(super) migrate: Option<Words>,
+    /// The real directory in which that command runs.
+    #[serde(skip)]
+    pub(super) project: PathBuf,
+    /// Postgres: an installed locale such as `C.UTF-8`, or an ICU collation such as `en-US-x-icu`. Default: `C`.
+    locale: Option<String>,
+    /// Postgres, Mariadb and Redis: the application's user. Default: `postgres`, `root` or `default`.
     user: Option<String>,
     /// Postgres, Mariadb and Redis: the password. Mariadb accepts any.
     password: Option<String>,
@@ -183,7 +196,9 @@ impl Server {
             ("standby", self.standby.is_some(), &[Postgres]),
             ("sql", self.sql.is_some(), &[Postgres, Mariadb]),
             ("migrations", self.migrations.is_some(), &[Postgres]),
-            ("user", self.user.is_some(), &[Postgres, Mariadb]),
+            ("migrate", self.migrate.is_some(), &[Postgres, Mariadb]),
+            ("locale", self.locale.is_some(), &[Postgres]),
+            ("user", self.user.is_some(), &[Postgres, Mariadb, Redis]),
             ("password", self.password.is_some(), &[Postgres, Mariadb, Redis]),
             ("database", self.database.is_some(), &[Postgres, Mariadb, Redis]),
             ("replicas", self.replicas.is_some(), &[Redis]),
@@ -201,6 +216,9 @@ impl Server {
             format!("{key}.database"),
             "Redis databases are numbered; write a number such as \"2\"",
         )?;
+        let is_usable = |user: &String| user == "default" || self.password.is_some();
+        let reason = "a Redis user needs a password; add `password`";
+        require(self.kind != Redis || self.user.iter().all(is_usable), format!("{key}.user"), reason)?;
         let is_alone = self.replicas.or(self.sentinels).is_none();
         require(
             self.password.is_none() || is_alone,
@@ -209,6 +227,21 @@ impl Server {
         )?;
         let reason = "there are no sentinels; add `sentinels`";
         require(self.sentinel_options.is_empty() || self.sentinels > Some(0), format!("{key}.sentinel_options"), reason)
+    }
+
+    /// Gives Redis the password, the user and the database.
+    fn with_login(&self, mut redis: Redis) -> Redis {
+        if let Some(password) = self.password.as_ref().map(|it| it.as_bytes().escape_ascii()) {
+            redis = redis.option("requirepass", format!("\"{password}\""));
+            if let Some(user) = self.user.as_ref().filter(|user| *user != "default") {
+                let user = user.as_bytes().escape_ascii();
+                redis = redis.option("user", format!("\"{user}\" on \">{password}\" ~* &* +@all"));
+            }
+        }
+        match self.database.as_ref().and_then(|it| it.parse::<u32>().ok()) {
+            Some(number @ REDIS_DATABASES..) => redis.option("databases", number + 1),
+            _ => redis,
+        }
     }
 
     /// Adds the machines to a simulation, and returns them if they have ready workloads.
@@ -234,21 +267,22 @@ impl Server {
                 let server = self.password.iter().fold(server, Postgres::password);
                 let server = self.database.iter().fold(server, Postgres::database);
                 let server = self.migrations.iter().fold(server, Postgres::migrations);
+                let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
+                let server = self.locale.iter().fold(server, Postgres::locale);
                 declare!(self.sql.iter().fold(server, Postgres::sql))
             }
             ServerKind::Redis => {
                 let [replicas, sentinels] = [self.replicas, self.sentinels].map(|count| count.unwrap_or(0).into());
                 let server = Redis::new(name).replicas(replicas).sentinels(sentinels);
                 let server = if self.repair_at_start == Some(true) { server.repair_at_start() } else { server };
-                let server =
-                    self.password.iter().fold(server, |server, it| server.option("requirepass", format!("{it:?}")));
+                let server = self.with_login(server);
                 let options = self.sentinel_options.iter();
                 declare!(options.fold(server, |server, (name, value)| server.sentinel_option(name, value)))
             }
             ServerKind::Mariadb => {
-                let create = |name| [format!("CREATE DATABASE IF NOT EXISTS `{name}`"), format!("USE `{name}`")];
-                let statements = self.database.iter().flat_map(create).chain(self.sql.clone());
-                declare!(statements.fold(MariaDb::new(name), MariaDb::sql))
+                let server = self.database.iter().fold(MariaDb::new(name), MariaDb::database);
+                let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
+                declare!(self.sql.iter().fold(server, MariaDb::sql))
             }
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
             ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),

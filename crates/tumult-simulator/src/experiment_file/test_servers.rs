@@ -4,30 +4,36 @@ use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tumult_sim::Sim;
-use ureq::http::Uri;
 
 use super::definition::Definition;
 use super::problem::Problem;
 use super::secrets::Secrets;
+use super::server_url::{ServerUrl, Spelling};
 use super::servers::ServerKind;
 use super::{check, real_files, system};
 
 /// The latency and the jitter between a test and its servers, roughly those of a container on the same machine.
 const LATENCY: Duration = Duration::from_micros(50);
+/// The keys of `--server-set`. A URL sets the login.
+const SETTABLE: [&str; 5] = ["migrations", "migrate", "sql", "locale", "executable"];
+
+/// The keys of a server.
+type Table = Map<String, Value>;
 
 /// The servers that cargo-tumult asks for.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wanted {
-    /// The values of `--server` and `--server-fault`.
+    /// The values of `--server`, `--server-set` and `--server-fault`.
     options: Vec<String>,
+    #[serde(default)]
+    settings: Vec<String>,
     faults: Vec<String>,
     /// The stored tables, and the manifest that has them.
-    servers: Vec<Map<String, Value>>,
+    servers: Vec<Table>,
     machines: Vec<Value>,
     manifest: Option<PathBuf>,
 }
@@ -52,10 +58,11 @@ impl TestServers {
         let origin = wanted
             .manifest
             .as_ref()
-            .map_or_else(|| "`--server` or `--server-fault`".into(), |it| it.display().to_string());
+            .map_or_else(|| "`--server`, `--server-set` or `--server-fault`".into(), |it| it.display().to_string());
+        let (tables, spellings) = wanted.tables()?;
         let keys = json!({
             "title": "servers",
-            "servers": wanted.tables()?,
+            "servers": tables,
             "machines": wanted.machines,
             "faults": wanted.faults,
             "phases": { "during": "24h" },
@@ -66,10 +73,11 @@ impl TestServers {
         definition.tested = Some(tested);
         let mut variables = std::collections::BTreeMap::new();
         // The first server that has a variable sets it.
-        for server in definition.servers.iter_mut().rev() {
+        for (server, spelling) in definition.servers.iter_mut().zip(&spellings).rev() {
             let port = server.port.map_or(server.kind.port(), u16::from);
             server.port = NonZeroU16::new(port);
-            variables.extend(server.login().variables(port).into_iter().map(|(name, value)| (name.to_owned(), value)));
+            let own = server.login().variables(port, spelling);
+            variables.extend(own.into_iter().map(|(name, value)| (name.to_owned(), value)));
         }
         for machine in &mut definition.machines {
             machine.env = variables.clone().into_iter().chain(std::mem::take(&mut machine.env)).collect();
@@ -107,18 +115,19 @@ impl TestServers {
 }
 
 impl Wanted {
-    /// Returns the keys of each server. An option changes the stored server of its kind, or adds one.
-    fn tables(&self) -> Result<Vec<Map<String, Value>>, String> {
+    /// Returns the keys and the spelling of each server. An option changes the stored server of its kind, or adds one.
+    fn tables(&self) -> Result<(Vec<Table>, Vec<Spelling>), String> {
         let mut all = self.servers.clone();
+        let mut spellings = vec![Spelling::default(); all.len()];
         for option in &self.options {
-            let keys = keys_of(option).ok_or_else(|| {
-                let kinds = ServerKind::ALL.map(ServerKind::name).join(", ");
-                format!("invalid `--server {option}`: expected one of {kinds}, or a URL such as postgres://app:secret@localhost:5433/shop")
-            })?;
-            match all[..self.servers.len()].iter_mut().find(|stored| stored.get("kind") == keys.get("kind")) {
-                Some(stored) => stored.extend(keys),
-                None => all.push(keys),
+            let url = ServerUrl::parse(option)?;
+            let index = self.servers.iter().position(|stored| url.matches(stored)).unwrap_or(all.len());
+            if index == all.len() {
+                all.push(Table::new());
+                spellings.push(Spelling::default());
             }
+            url.set_keys(&mut all[index]);
+            spellings[index] = url.spelling;
         }
         let mut kinds = vec![];
         for table in &mut all {
@@ -131,38 +140,27 @@ impl Wanted {
             });
             kinds.push(kind);
         }
-        Ok(all)
+        self.settings.iter().try_for_each(|setting| set(&mut all, setting))?;
+        Ok((all, spellings))
     }
 }
 
-/// Returns the keys that a kind or a URL stands for.
-fn keys_of(option: &str) -> Option<Map<String, Value>> {
-    let url: Uri =
-        if option.contains("://") { option.parse() } else { format!("{option}://localhost").parse() }.ok()?;
-    let kind = match url.scheme_str()? {
-        "postgresql" => ServerKind::Postgres,
-        "mysql" => ServerKind::Mariadb,
-        name => ServerKind::ALL.into_iter().find(|kind| kind.name() == name)?,
+/// Applies a value of `--server-set`.
+fn set(servers: &mut [Table], setting: &str) -> Result<(), String> {
+    let (target, value) = setting.split_once('=').unwrap_or((setting, ""));
+    let invalid = |reason: String| format!("invalid `--server-set {target}`: {reason}");
+    let Some((name, key)) = target.split_once('.').filter(|(_, key)| SETTABLE.contains(key) && !value.is_empty())
+    else {
+        let keys = SETTABLE.join(", ");
+        return Err(invalid(format!(
+            "expected NAME.KEY=VALUE, such as `postgres.locale=C.UTF-8`; the keys are {keys}"
+        )));
     };
-    let credentials = url.authority()?.as_str().rsplit_once('@').unwrap_or_default().0;
-    let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-    let name =
-        url.host().filter(|host| host.starts_with(char::is_alphabetic) && *host != "localhost").unwrap_or_default();
-    let port = url.port_u16().map(|port| ("port".to_owned(), json!(port)));
-    if kind == ServerKind::S3 {
-        // Most tools write the bucket in the place of the host. The server accepts any credentials.
-        let bucket = [name, url.path().trim_matches('/')].into_iter().find(|it| !it.is_empty());
-        let buckets = bucket.map(|name| ("buckets".to_owned(), json!([name])));
-        return Some([("kind".to_owned(), json!("s3"))].into_iter().chain(buckets).chain(port).collect());
-    }
-    // Each Redis has this user.
-    let user = if (kind, user) == (ServerKind::Redis, "default") { "" } else { user };
-    let database = url.path().trim_start_matches('/');
-    let texts =
-        [("kind", &*kind.name()), ("name", name), ("user", user), ("password", password), ("database", database)];
-    let given = texts.into_iter().filter(|(_, text)| !text.is_empty());
-    let given = given.map(|(key, text)| (key.to_owned(), json!(percent_decode_str(text).decode_utf8_lossy())));
-    Some(given.chain(port).collect())
+    let Some(server) = servers.iter_mut().find(|server| server["name"] == name) else {
+        return Err(invalid(format!("there is no server `{name}`; correct the name, or add it with `--server`")));
+    };
+    server.insert(key.into(), json!(value));
+    Ok(())
 }
 
 /// Returns the option that starts the usual server of a port. Many other programs use that of S3.

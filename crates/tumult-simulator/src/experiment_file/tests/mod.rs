@@ -3,6 +3,7 @@
 mod applications;
 mod forms;
 mod mistakes;
+mod server_options;
 
 use std::path::Path;
 
