@@ -34,7 +34,7 @@ fn repeat(user: &User, start: &str, failed: &Ran) {
     let replayed = user.run(&format!("{start} LOGIN={PASSWORD} {replay} --pcap \"$OWN/out/packets\""));
     replayed.has(1, &["fails with seed"]);
     assert!(!replayed.text.contains("has changed"), "{}", replayed.text);
-    run(user, &format!("{start} {replay} --trace 2>/dev/null"), 1);
+    run(user, &format!("{start} {replay} --trace 2>/dev/null | grep '^ *[0-9]'"), 0);
     run(user, &format!("{start} {} >/dev/null 2>&1", replay.replacen(" replay ", " pin ", 1)), 0);
     run(user, "cargo tumult merge \"$OWN/out\" --output \"$OWN/out/merged\"", 1);
 }

@@ -30,7 +30,9 @@ pub fn in_urls(text: &str) -> Vec<String> {
 pub fn url_passwords(text: &str) -> Vec<Range<usize>> {
     let mut all = vec![];
     for start in text.match_indices("://").map(|(at, mark)| at + mark.len()) {
-        let url = text[start..].split(char::is_whitespace).next().unwrap_or_default();
+        // libpq accepts spaces in a password, but in a script they end the URL.
+        let is_in_script = text[..start].contains(char::is_whitespace);
+        let url = text[start..].split(|c: char| is_in_script && c.is_whitespace()).next().unwrap_or_default();
         let authority = url.split('/').next().unwrap_or_default();
         all.extend(authority.find(':').zip(authority.rfind('@')).map(|(colon, at)| start + colon + 1..start + at));
         for value in url.match_indices("password=").map(|(at, key)| at + key.len()) {
@@ -71,7 +73,7 @@ mod tests {
     #[test]
     fn passwords_are_found_in_urls() {
         assert_eq!(in_urls("psql 'postgres://app:a%40b@db:5/x' -c 1"), ["a%40b", "a@b"]);
-        assert_eq!(in_urls("redis://:a@b%@db"), ["a@b%"; 2]);
+        assert_eq!(in_urls("redis://:a@ b%@db"), ["a@ b%"; 2]);
         assert_eq!(in_urls("postgres:///x?password=abc&user=app"), ["abc"; 2]);
         for text in ["postgres://app@db:5/x", "http://web:80/a@b", "postgres://postgres:postgres@db"] {
             assert!(in_urls(text).is_empty(), "{text}");
