@@ -15,7 +15,7 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
     for (key, server) in keyed("servers", &mut definition.servers) {
         server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
         server.migrations.iter_mut().try_for_each(|path| file(&format!("{key}.migrations"), path, folder))?;
-        server.migrate.iter_mut().try_for_each(|words| program(&format!("{key}.migrate"), &mut words.0[0], folder))?;
+        server.migrate.iter_mut().try_for_each(|words| migration(&format!("{key}.migrate"), words, folder))?;
         server.project = folder.into();
     }
     for (key, it) in keyed("consistency", &mut definition.consistency) {
@@ -79,6 +79,15 @@ fn belongs_to_shell(word: &str) -> bool {
 fn command(key: &str, words: &mut Words, folder: &Path) -> Result<Needs, Problem> {
     program(key, &mut words.0[0], folder)?;
     Ok(Needs::of(Path::new(&words.0[0]), folder))
+}
+
+/// Resolves a migration command. A preset provides the installation of its first word, so that becomes the interpreter.
+fn migration(key: &str, words: &mut Words, folder: &Path) -> Result<(), Problem> {
+    program(key, &mut words.0[0], folder)?;
+    if let Some(interpreter) = programs::users_interpreter(Path::new(&words.0[0]), folder) {
+        words.0.insert(0, as_text(key, &interpreter)?);
+    }
+    Ok(())
 }
 
 fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {

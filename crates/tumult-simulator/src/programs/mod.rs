@@ -45,10 +45,10 @@ impl Needs {
     /// Returns the needs of a program that [`find`] has returned.
     pub(crate) fn of(program: &Path, directory: &Path) -> Self {
         let mut readable = packages_around(program);
-        let is_in_system = |name: &Path| STANDARD.iter().any(|folder| Path::new(folder).join(name).exists());
-        // Packages are built for the interpreter that has installed them.
-        let name = interpreter_name(program).filter(|name| !readable.is_empty() || !is_in_system(name));
-        let interpreter = name.and_then(|name| find(&name, directory).ok());
+        // pnpm writes shell scripts that start Node.
+        let is_wrapper = program.parent().is_some_and(|folder| folder.ends_with("node_modules/.bin"));
+        let node = || is_wrapper.then(|| find(Path::new("node"), directory).ok())?;
+        let interpreter = users_interpreter(program, directory).or_else(node);
         let folder = interpreter.as_deref().and_then(Path::parent).filter(|folder| !is_standard(folder));
         readable.extend(folder.into_iter().flat_map(installation));
         Self { readable, path: folder.map(|folder| format!("{}:{}", folder.display(), STANDARD.join(":"))) }
@@ -58,6 +58,14 @@ impl Needs {
     pub(crate) fn apply(&self, command: Command) -> Command {
         self.readable.iter().fold(command, Command::read_only).envs(self.path.iter().map(|path| ("PATH", path)))
     }
+}
+
+/// Returns the interpreter of a script in the user's `PATH`, unless the one in the standard `PATH` will do.
+pub(crate) fn users_interpreter(script: &Path, directory: &Path) -> Option<PathBuf> {
+    let is_in_system = |name: &Path| STANDARD.iter().any(|folder| Path::new(folder).join(name).exists());
+    // Packages are built for the interpreter that has installed them.
+    let name = interpreter_name(script).filter(|name| !packages_around(script).is_empty() || !is_in_system(name))?;
+    find(&name, directory).ok()
 }
 
 /// Returns the folders of the `PATH` of this process.
@@ -125,9 +133,6 @@ fn interpreter_name(script: &Path) -> Option<PathBuf> {
     File::open(is_executable(script).then_some(script)?).ok()?.take(HEAD_LEN).read_to_end(&mut head).ok()?;
     let head = String::from_utf8_lossy(&head);
     let mut words = head.strip_prefix("#!")?.lines().next()?.split_whitespace();
-    if words.next()?.ends_with("/env") {
-        return words.find(|word| !word.starts_with('-') && !word.contains('=')).map(PathBuf::from);
-    }
-    // pnpm writes shell scripts that start Node.
-    script.parent()?.ends_with("node_modules/.bin").then(|| "node".into())
+    words.next().filter(|first| first.ends_with("/env"))?;
+    words.find(|word| !word.starts_with('-') && !word.contains('=')).map(PathBuf::from)
 }
