@@ -8,14 +8,19 @@ const LAST_WORDS: [&str; 10] = ["PW", "PWD", "PASS", "KEY", "APIKEY", "PAT", "DS
 
 /// Returns the secrets in a variable or a header: its value if its name says so, and the passwords of its URLs.
 pub fn in_variable(name: &str, value: &str) -> Vec<String> {
-    let name = name.to_ascii_uppercase();
-    let last_word = name.rsplit(['_', '-']).next().unwrap_or_default();
-    let is_secret = PARTS_OF_NAMES.iter().any(|part| name.contains(part)) || LAST_WORDS.contains(&last_word);
     let mut all = in_urls(value);
-    if is_secret && name != "PWD" {
+    if announces_secret(name) {
         all.push(value.strip_prefix("Bearer ").unwrap_or(value).to_owned());
     }
     all
+}
+
+fn announces_secret(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    let last_word = name.rsplit(['_', '-']).next().unwrap_or_default();
+    // On their own, these are the working directory and the key of a record.
+    !matches!(&*name, "PWD" | "KEY")
+        && (PARTS_OF_NAMES.iter().any(|part| name.contains(part)) || LAST_WORDS.contains(&last_word))
 }
 
 /// Returns the passwords of the URLs in a text, as written and decoded, but none that repeats the name of its user.
@@ -35,9 +40,11 @@ pub fn url_passwords(text: &str) -> Vec<Range<usize>> {
         let url = text[start..].split(|c: char| is_in_script && c.is_whitespace()).next().unwrap_or_default();
         let authority = url.split('/').next().unwrap_or_default();
         all.extend(authority.find(':').zip(authority.rfind('@')).map(|(colon, at)| start + colon + 1..start + at));
-        for value in url.match_indices("password=").map(|(at, key)| at + key.len()) {
-            let end = url[value..].find(['&', '\'', '"']).map_or(url.len(), |len| value + len);
-            all.push(start + value..start + end);
+        for (at, _) in url.match_indices(['?', '&']) {
+            let parameter = url[at + 1..].split(['&', '\'', '"']).next().unwrap_or_default();
+            let end = start + at + 1 + parameter.len();
+            let secret = parameter.split_once('=').filter(|(name, _)| announces_secret(name));
+            all.extend(secret.map(|(_, value)| end - value.len()..end));
         }
     }
     all.retain(|place| !place.is_empty());
@@ -75,6 +82,7 @@ mod tests {
         assert_eq!(in_urls("psql 'postgres://app:a%40b@db:5/x' -c 1"), ["a%40b", "a@b"]);
         assert_eq!(in_urls("redis://:a@ b%@db"), ["a@ b%"; 2]);
         assert_eq!(in_urls("postgres:///x?password=abc&user=app"), ["abc"; 2]);
+        assert_eq!(in_urls("curl 'http://web/?key=1&api_key=abc'"), ["abc"; 2]);
         for text in ["postgres://app@db:5/x", "http://web:80/a@b", "postgres://postgres:postgres@db"] {
             assert!(in_urls(text).is_empty(), "{text}");
         }

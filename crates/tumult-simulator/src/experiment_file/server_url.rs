@@ -132,6 +132,8 @@ impl ServerUrl {
             keys.extend(bucket.map(|name| ("buckets".into(), json!([name]))));
             return;
         }
+        // Compose allows underscores in the name of a service, and a real host has dots.
+        let name = &*name.replace(['_', '.'], "-");
         let texts = [("name", name), ("user", &self.user), ("password", &self.password), ("database", &self.database)];
         keys.extend(
             texts.into_iter().filter(|(_, text)| !text.is_empty()).map(|(key, text)| (key.into(), json!(text))),

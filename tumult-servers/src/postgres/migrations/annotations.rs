@@ -100,9 +100,9 @@ fn annotation(line: &[u8]) -> Option<Annotation> {
         | ["!downs" | "//@undo"]
         | ["//", "@undo"]
         | ["create", "above", "/", "drop", "below"] => Annotation::Down,
-        // node-pg-migrate.
-        ["up", "migration", ..] => Annotation::UpInProse,
-        ["down", "migration", ..] => Annotation::DownInProse,
+        // node-pg-migrate, and handwritten runners.
+        ["up"] | ["up", "migration", ..] => Annotation::UpInProse,
+        ["down"] | ["down", "migration", ..] => Annotation::DownInProse,
         ["+goose" | "+migrate", "statementend"] | [">", "statement-breakpoint"] => Annotation::StatementEnd,
         // sqlx, Graphile Migrate, goose, yoyo, tern and Atlas.
         ["no-transaction"]

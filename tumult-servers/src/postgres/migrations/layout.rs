@@ -50,7 +50,13 @@ pub(super) fn files(path: &Path) -> Result<Vec<File>, String> {
     {
         return Err(unsupported(&class.path, NOT_SQL));
     }
-    order::by_dependencies(read_all(order::by_name(select(&all)?))?)
+    let mut files: Vec<File> = read_all(order::by_name(select(&all)?))?;
+    // A tool that marks its migrations ignores the scripts beside them, such as `schema.sql`.
+    let is_marked = |file: &File| file.name.is_only_up() || file.up.is_annotated;
+    if files.iter().any(|file| is_marked(file) && file.name.is_of_tool()) {
+        files.retain(|file| is_marked(file) || file.name.is_of_tool());
+    }
+    order::by_dependencies(files)
 }
 
 /// Returns the files below `folder`, each with this `prefix`. The kernel's limit for links in a path ends any cycle.
@@ -82,9 +88,6 @@ fn list(folder: &Path, prefix: &str) -> io::Result<Vec<Name>> {
 /// Returns the files that migrate an empty database.
 fn select(all: &[Name]) -> Result<Vec<Name>, String> {
     let has_tool = all.iter().any(|name| name.is_sql() && name.is_of_tool());
-    // Diesel and Prisma ignore the scripts beside their directories.
-    let has_only_folders =
-        has_tool && all.iter().filter(|name| name.is_sql() && name.is_of_tool()).all(Name::has_own_folder);
     let mut selected = vec![];
     for name in all.iter().filter(|name| !name.is_down(all) && name.flyway != Some(Flyway::UnusedCallback)) {
         // Flyway searches all subdirectories, and Graphile Migrate has `committed`.
@@ -96,7 +99,7 @@ fn select(all: &[Name]) -> Result<Vec<Name>, String> {
         if name.is_code() && name.is_of_tool() {
             return Err(unsupported(&name.path, NOT_SQL));
         }
-        if !name.is_sql() || has_only_folders && !name.has_own_folder() {
+        if !name.is_sql() {
             continue;
         }
         if name.flyway == Some(Flyway::Callback) {

@@ -78,14 +78,14 @@ impl Name {
     pub(super) fn is_down(&self, all: &[Self]) -> bool {
         let stem = self.stem.to_ascii_lowercase();
         let has_up = |start: &str| {
-            let up = format!("{start}up");
-            all.iter().any(|other| other.stem.eq_ignore_ascii_case(&up))
+            let stems = [&format!("{start}up"), start.trim_end_matches(['_', '-', '.'])];
+            all.iter().any(|other| stems.iter().any(|up| other.stem.eq_ignore_ascii_case(up)))
         };
         // For refinery, `U` marks a migration that may be applied out of order.
         let is_undone = |other: &Self| other.flyway == Some(Flyway::Versioned) && other.version == self.version;
         matches!(stem.rsplit('.').next(), Some("down" | "rollback"))
             || stem.split('.').nth(1) == Some("undo")
-            || stem.strip_suffix("down").is_some_and(has_up)
+            || ["down", "rollback", "revert", "undo"].iter().filter_map(|word| stem.strip_suffix(word)).any(has_up)
             || self.flyway == Some(Flyway::Undo) && all.iter().any(is_undone)
     }
 }

@@ -38,7 +38,8 @@ fn each_layout_runs_its_up_migrations_in_order() {
     for (expected, skipped) in [
         ("2_a.up.sql 10_b.up.sql", "2_a.down.sql README.md embed.go sqlite3.go ._2_a.up.sql 2_a.up.sql.bak"),
         ("schema.sql 1_a.sql 1b_größe.SQL 2_count_down.sql", "seeds/1_a.sql _archive/0_a.sql queries/users.sql"),
-        ("1-a-up.sql", "1-a-down.sql"),
+        ("1-a-up.sql 2_b.sql", "1-a-down.sql 2_b_rollback.sql"),
+        ("1_a.up.sql 2_b.sql", "schema.sql seed.sql"),
         ("1.do.sql 2.do.undo.sql", "1.undo.sql 2.undo.b.sql"),
         ("1.a.sql post-apply.sql", "1.a.rollback.sql __init__.py"),
         ("20170101000000_a/up.sql 2026-01-02-000000_b/up.sql 2026-01-02-000000-0001_a/up.sql", ".keep"),
@@ -99,6 +100,7 @@ fn only_the_up_section_runs_and_keeps_its_lines() {
         ("-- +migrate Up", "-- +migrate Down notransaction"),
         ("-- migrate:up", "--migrate:down transaction:false"),
         ("-- Up Migration", "---- down migration: orders"),
+        ("-- Up", "-- Down"),
         ("# --- !Ups", "-- !Downs"),
         ("", "---- create above / drop below ----"),
         ("", "-- //@UNDO"),

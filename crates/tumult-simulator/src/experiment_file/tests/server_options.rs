@@ -37,7 +37,7 @@ fn missing_parts_are_filled_in() {
         ("postgres://app:a#?@b@/shop", "postgres://app:a%23%3F%40b@localhost:5432/shop"),
         ("postgres://app@[::1]", "postgres://app@localhost:5432/app"),
         ("postgres://:5433?host=db", "postgres://postgres@localhost:5433/postgres"),
-        ("redis://cache?db=2", "redis://localhost:6379/2?db=2"),
+        ("redis://my_cache.internal?db=2", "redis://localhost:6379/2?db=2"),
         ("mariadb", "mysql://root@localhost:3306/test"),
         ("etcd://localhost:1", "http://localhost:1"),
     ] {
