@@ -4,7 +4,7 @@ use tumult_sim::Sim;
 
 use crate::etcd_traffic::{Guarantee, check};
 
-#[tumult_sim::test(seeds = 200)]
+#[tumult_sim::test(seeds = 400)]
 fn revisions_only_grow(sim: &mut Sim) {
     check(sim, 1, Guarantee::LogicalClock);
 }
