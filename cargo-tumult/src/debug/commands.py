@@ -16,8 +16,9 @@ import gdb
 FOLDER = Path(os.environ["TUMULT_DEBUG"])
 REPLAYING = json.loads((FOLDER / "replaying.json").read_text())
 # Parts of the paths of code that a user does not want to see first.
-SIMULATOR = r"(/crates/|/tumult-)(base|executables|interpose|kernel|linux|marks|runner|runtime|scenario)(-[\d.]+)?/src/"
-SYSTEM = r"/rustc/|/rust/deps/|/library/(std|core|alloc)/|sysdeps/|nptl/"
+CRATES = "base|executables|interpose|journal|kernel|linux|marks|runner|runtime|scenario"
+SIMULATOR = rf"(/crates/|/tumult-)({CRATES})(-[\d.]+)?/src/"
+SYSTEM = r"/rustc/|/rust/deps/|/library/(std|core|alloc)/|sysdeps/|nptl/|/libc\.so|/ld-linux"
 PACKAGES = r"/registry/src/"
 # The `si_code` of the SIGSEGV by which the simulation answers `rdtsc`.
 SI_KERNEL = 128
@@ -145,11 +146,12 @@ def load(executable):
 
 
 def select_frame(skipped):
-    """Selects the innermost frame whose source file matches none of the patterns, if there is one."""
+    """Selects the innermost frame whose source file and library match none of the patterns, if there is one."""
     frame = gdb.newest_frame()
     while frame:
         source = frame.find_sal().symtab
-        if source and not any(re.search(pattern, source.fullname()) for pattern in skipped):
+        library = gdb.solib_name(frame.pc()) or ""
+        if source and not re.search("|".join(skipped), f"{source.fullname()} {library}"):
             return frame.select()
         frame = frame.older()
 
