@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use tumult_runner::secrets::{LEN_MIN, url_passwords};
+use tumult_runner::secrets::{LEN_MIN, places_in_urls};
 
 use crate::error::Error;
 
@@ -23,7 +23,7 @@ const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Replaces the `secrets` in a word of a command line, and the passwords of its URLs, by placeholders.
 pub(crate) fn concealed(word: &str, secrets: &[String]) -> String {
     let found = secrets.iter().filter(|it| it.len() >= LEN_MIN).flat_map(|it| word.match_indices(it.as_str()));
-    let mut places: Vec<Range<usize>> = found.map(|(at, it)| at..at + it.len()).chain(url_passwords(word)).collect();
+    let mut places: Vec<Range<usize>> = found.map(|(at, it)| at..at + it.len()).chain(places_in_urls(word)).collect();
     places.sort_by_key(|place| (place.start, usize::MAX - place.end));
     let (mut concealed, mut done) = (String::new(), 0);
     for place in places {
@@ -34,6 +34,15 @@ pub(crate) fn concealed(word: &str, secrets: &[String]) -> String {
         }
     }
     concealed + &word[done..]
+}
+
+/// Masks the secrets in the URLs of a word, also those that are too short to be masked in other text.
+pub(crate) fn without_url_secrets(word: &str) -> String {
+    let mut masked = word.to_owned();
+    for place in places_in_urls(word) {
+        masked.replace_range(place.clone(), &"*".repeat(place.len()));
+    }
+    masked
 }
 
 /// Replaces the placeholders in an argument by their secrets.

@@ -20,7 +20,7 @@ use super::listing::{Listed, file_name};
 use super::servers::Servers;
 use crate::companion::Simulator;
 use crate::error::Error;
-use crate::secrets::concealed;
+use crate::secrets::{concealed, without_url_secrets};
 use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
@@ -85,6 +85,11 @@ pub(super) struct Member {
 impl Request {
     /// Returns the part of a request that describes the machine.
     pub(super) fn on(machine: &Machine) -> Result<Self, Error> {
+        Self::replayed_with(machine, &machine.options())
+    }
+
+    /// Returns the same for a machine whose replays need only these `options`.
+    pub(super) fn replayed_with(machine: &Machine, options: &[String]) -> Result<Self, Error> {
         if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return Err(Error::new("simulate an executable: this needs x86-64 Linux; run the command there"));
         }
@@ -95,7 +100,7 @@ impl Request {
         let secrets = secrets_of(machine)?;
         Ok(Self {
             version: env!("CARGO_PKG_VERSION"),
-            options: replay_words(&machine.options(), &secrets),
+            options: replay_words(options, &secrets),
             secrets,
             variables: machine.variables.iter().map(|it| variable(it)).collect::<Result<_, _>>()?,
             folders: machine.folders.iter().map(|it| folder(it)).collect::<Result<_, _>>()?,
@@ -106,11 +111,6 @@ impl Request {
             timeout: machine.timeout.as_ref().map(duration),
             ..Self::default()
         })
-    }
-
-    /// Lets replays name only the options of this machine.
-    pub(super) fn replay_with(&mut self, machine: &Machine) {
-        self.options = replay_words(&machine.options(), &self.secrets);
     }
 
     /// Returns the request under its former name if a `token` has that, or without a token if pins have it.
@@ -195,9 +195,10 @@ impl Request {
         let words: Vec<&str> = [&*name].into_iter().chain(arguments.iter().map(String::as_str)).collect();
         self.secrets.extend(command.iter().flat_map(|word| in_urls(word)));
         let quoted = replay_words(&[line], &self.secrets);
+        let public_words: Vec<String> = words.iter().map(|word| without_url_secrets(word)).collect();
         Ok(Self {
             package: PROGRAMS.to_owned(),
-            name: file_name(&Mask::of(&self.secrets).text(&words.join(" "))),
+            name: file_name(&Mask::of(&self.secrets).text(&public_words.join(" "))),
             former_name: file_name(&words.join(" ")),
             options: format!("--exec {quoted} {}", self.options),
             program: program.into(),
@@ -208,7 +209,8 @@ impl Request {
     }
 
     /// Turns the request for a program into that for a search of its crash points.
-    pub(super) fn with_crashes(self, search: crash::Search) -> Self {
+    pub(super) fn with_crashes(mut self, search: crash::Search) -> Self {
+        self.secrets.extend(search.options().iter().flat_map(|word| in_urls(word)));
         let options = format!("{} {}", self.options.trim_end(), replay_words(&search.options(), &self.secrets));
         let program = file_name(&self.program.file_name().unwrap_or_default().to_string_lossy());
         let [name, former_name] = [&self.name, &self.former_name]
@@ -219,7 +221,8 @@ impl Request {
 
 /// Returns the passwords of the servers, and the secrets in the variables.
 fn secrets_of(machine: &Machine) -> Result<Vec<String>, Error> {
-    let mut all: Vec<String> = machine.servers.options.iter().flat_map(|url| in_urls(url)).collect();
+    let Servers { options, settings, .. } = &machine.servers;
+    let mut all: Vec<String> = options.iter().chain(settings).flat_map(|text| in_urls(text)).collect();
     for option in &machine.variables {
         let (name, value) = variable(option)?;
         all.extend(in_variable(&name, &value));

@@ -176,10 +176,9 @@ impl Suite<'_> {
 
     /// Returns the request of a test with its machine, which suffices for a replay.
     pub(super) fn request(&self, test: &Listed) -> Result<Request, Error> {
-        let mut machine =
-            Request::on(&self.settings(test)?.iter().rfold(self.machine.clone(), |above, it| it.below(above)))?;
+        let with_stored = self.settings(test)?.iter().rfold(self.machine.clone(), |above, it| it.below(above));
         // A replay reads the stored settings again.
-        machine.replay_with(self.machine);
+        let machine = Request::replayed_with(&with_stored, &self.machine.options())?;
         let mut folders = self.workspace.folders();
         folders.extend(self.build.target_dir.iter().map(|_| self.target_folder()));
         Ok(machine.for_test(test, &self.options, &folders))

@@ -94,6 +94,15 @@ fn crash_hides_secrets() {
 }
 
 #[test]
+fn passwords_in_the_urls_of_commands_are_hidden() {
+    let user = User::new("secrets urls");
+    let check = format!("echo redis://:{PASSWORD}@db; test ! -e key || test -s key");
+    run(&user, &format!("cargo tumult crash --check '{check}' -- sh -c 'echo 1 > key'"), 1);
+    let failed = run(&user, "cargo tumult exec --seeds 1 false redis://:short@db", 1);
+    assert!(!failed.line("OPEN ").contains("short"), "{}", failed.text);
+}
+
+#[test]
 fn experiment_file_hides_secrets() {
     let user = User::new("secrets file");
     let run_file = |expected: &str, code: i32| {

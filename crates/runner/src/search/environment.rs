@@ -48,7 +48,7 @@ pub(crate) struct Environment {
     /// Whether warnings fail a test.
     pub(crate) is_strict: bool,
     /// Whether `TUMULT_STRICT` is `on`, which has only ever enabled the traps.
-    pub(crate) seems_strict: bool,
+    pub(crate) has_ambiguous_strict: bool,
     /// Whether `repro` fails with the report of its first reproducing run.
     pub(crate) shows_reproduction: bool,
     pub(crate) check: Option<Check>,
@@ -123,7 +123,7 @@ impl Environment {
             shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
             is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
             is_strict: parse(lookup, "TUMULT_STRICT", is_strict)?.unwrap_or(false),
-            seems_strict: parse(lookup, "TUMULT_STRICT", |value| Ok(value == "on"))?.unwrap_or(false),
+            has_ambiguous_strict: parse(lookup, "TUMULT_STRICT", |value| Ok(value == "on"))?.unwrap_or(false),
             shows_reproduction: parse(lookup, "TUMULT_SHOW", switch)?.unwrap_or(false),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },

@@ -442,7 +442,7 @@ fn announce(env: &Environment) {
         if env.is_shared && env.seed.is_none() && env.replay.is_none() {
             _ = writeln!(to, "note: this is shard {index} of {count}");
         }
-        if env.seems_strict {
+        if env.has_ambiguous_strict {
             _ = writeln!(to, "note: TUMULT_STRICT=on means TUMULT_TRAPS=on; to fail on warnings, set TUMULT_STRICT=1");
         }
     });

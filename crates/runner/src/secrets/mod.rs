@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use serde_json::Value;
 use tumult_runtime::runtime::Failure;
 
-pub use sources::{in_urls, in_variable, url_passwords};
+pub use sources::{in_urls, in_variable, places_in_urls};
 
 /// Shorter secrets are not masked, because they would also match unrelated words and numbers.
 pub const LEN_MIN: usize = 6;
@@ -59,6 +59,9 @@ pub(crate) fn masked_json(json: String) -> String {
 
 /// Returns the signature of a failure without secrets. It replaces digits, after which no mask would match.
 pub(crate) fn masked_signature(failure: &Failure) -> String {
+    if !exist() {
+        return failure.signature();
+    }
     let bytes = postcard::to_allocvec(failure).expect("a failure is serializable");
     postcard::from_bytes::<Failure>(&masked_bytes(&bytes)).as_ref().unwrap_or(failure).signature()
 }

@@ -25,14 +25,14 @@ fn announces_secret(name: &str) -> bool {
 
 /// Returns the passwords of the URLs in a text, as written and decoded, but none that repeats the name of its user.
 pub fn in_urls(text: &str) -> Vec<String> {
-    let passwords = url_passwords(text).into_iter().map(|place| &text[place]);
+    let passwords = places_in_urls(text).into_iter().map(|place| &text[place]);
     let secrets = passwords.filter(|password| !text.contains(&format!("//{password}:")));
     secrets.flat_map(|password| [password.to_owned(), percent_decoded(password)]).collect()
 }
 
 /// Returns the places of the passwords of the URLs in a text: before the host, or in the query. A URL parser would
 /// reject malformed URLs, whose passwords are secret too.
-pub fn url_passwords(text: &str) -> Vec<Range<usize>> {
+pub fn places_in_urls(text: &str) -> Vec<Range<usize>> {
     let mut all = vec![];
     for start in text.match_indices("://").map(|(at, mark)| at + mark.len()) {
         // libpq accepts spaces in a password, but in a script they end the URL.

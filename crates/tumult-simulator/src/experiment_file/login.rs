@@ -9,7 +9,7 @@ use tumult_servers::clients::{Error, MysqlClient, PostgresClient, RedisClient};
 use super::definition::Request;
 use super::placeholders::Placeholders;
 use super::request::{Failed, Reason};
-use super::server_url::Spelling;
+use super::server_url::ClientParts;
 use super::servers::ServerKind;
 
 /// The characters that a part of a URL must escape.
@@ -58,25 +58,25 @@ impl Login {
     }
 
     /// Returns the usual variables that lead to the server at this `port` of the loopback.
-    pub(super) fn variables(&self, port: u16, spelling: &Spelling) -> Vec<(&'static str, String)> {
+    pub(super) fn variables(&self, port: u16, for_clients: &ClientParts) -> Vec<(&'static str, String)> {
         let Self { user, password, database, .. } = self;
         let part = |before: &str, text: &str| {
             if text.is_empty() { String::new() } else { format!("{before}{}", utf8_percent_encode(text, RESERVED)) }
         };
         let credentials = part("", user) + &part(":", password.as_deref().unwrap_or_default());
         let at = if credentials.is_empty() { "" } else { "@" };
-        let host = if spelling.has_numeric_host { "127.0.0.1" } else { "localhost" };
-        let mark = if spelling.parameters.is_empty() { "" } else { "?" };
-        let rest = part("/", database) + mark + &spelling.parameters.join("&");
+        let host = if for_clients.has_numeric_host { "127.0.0.1" } else { "localhost" };
+        let mark = if for_clients.parameters.is_empty() { "" } else { "?" };
+        let rest = part("/", database) + mark + &for_clients.parameters.join("&");
         let url = |usual: &str| {
-            format!("{}://{credentials}{at}{host}:{port}{rest}", spelling.scheme.as_deref().unwrap_or(usual))
+            format!("{}://{credentials}{at}{host}:{port}{rest}", for_clients.scheme.as_deref().unwrap_or(usual))
         };
         match self.kind {
             ServerKind::Postgres => {
                 let place = [("DATABASE_URL", url("postgres")), ("PGHOST", host.into()), ("PGPORT", port.to_string())];
                 let names = [("PGUSER", user.clone()), ("PGDATABASE", database.clone())];
                 let password = password.clone().map(|it| ("PGPASSWORD", it));
-                place.into_iter().chain(names).chain(password).chain(spelling.variables.clone()).collect()
+                place.into_iter().chain(names).chain(password).chain(for_clients.variables.clone()).collect()
             }
             ServerKind::Mariadb => vec![("DATABASE_URL", url("mysql")), ("MYSQL_URL", url("mysql"))],
             ServerKind::Redis => vec![("REDIS_URL", url("redis"))],

@@ -4,6 +4,7 @@ use tumult_runner::secrets::{self, in_urls, in_variable};
 use tumult_sim::search::TestDecl;
 
 use super::definition::Definition;
+use super::values::Words;
 
 /// Secrets, and the names that results need even if a password repeats them.
 #[derive(Clone, Debug, Default)]
@@ -20,10 +21,14 @@ impl Secrets {
             values.extend(login.password);
             names.extend([login.kind.name(), login.user, login.database]);
         }
+        let mut commands: Vec<&Words> =
+            definition.servers.iter().filter_map(|server| server.migrate.as_ref()).collect();
         for machine in &definition.machines {
             values.extend(machine.env.iter().flat_map(|(name, value)| in_variable(name, value)));
-            values.extend(machine.command.0.iter().flat_map(|word| in_urls(word)));
+            commands.extend([&machine.command].into_iter().chain(&machine.upgrade).chain(&machine.prepare));
+            commands.extend(machine.ready.iter().filter_map(|ready| ready.command.as_ref()));
         }
+        values.extend(commands.into_iter().flat_map(|words| &words.0).flat_map(|word| in_urls(word)));
         for (_, request) in definition.requests_mut() {
             let literal = request.headers.iter().filter(|(_, value)| !value.contains('{'));
             values.extend(literal.flat_map(|(name, value)| in_variable(name, value)));

@@ -24,12 +24,12 @@ pub(super) struct ServerUrl {
     host: String,
     port: Option<NonZeroU16>,
     database: String,
-    pub(super) spelling: Spelling,
+    pub(super) for_clients: ClientParts,
 }
 
 /// The parts of a URL that only clients interpret, and that the exported URL therefore repeats.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Spelling {
+pub(super) struct ClientParts {
     pub(super) scheme: Option<String>,
     /// Whether the host is `127.0.0.1`. For the clients of `MariaDB`, `localhost` can mean a Unix socket instead.
     pub(super) has_numeric_host: bool,
@@ -75,10 +75,10 @@ impl ServerUrl {
             host: decode(host)?,
             port: port_of(port)?,
             database: decode(database)?,
-            spelling: Spelling { scheme: is_for_clients.then(|| scheme.into()), ..Spelling::default() },
+            for_clients: ClientParts { scheme: is_for_clients.then(|| scheme.into()), ..ClientParts::default() },
         };
         query.split('&').filter(|it| !it.is_empty()).try_for_each(|parameter| url.apply(parameter))?;
-        url.spelling.has_numeric_host = url.host == "127.0.0.1";
+        url.for_clients.has_numeric_host = url.host == "127.0.0.1";
         if url.host.starts_with(['/', '@']) {
             return Err(NO_SOCKETS.into());
         }
@@ -107,11 +107,11 @@ impl ServerUrl {
             (_, "password") => self.password = value,
             (Postgres | Mariadb, "user") | (Redis, "username") => self.user = value,
             (Postgres, "dbname") | (Redis, "db") => self.database = value,
-            (Postgres, "options") => self.spelling.variables.push(("PGOPTIONS", value)),
-            (Postgres, "application_name") => self.spelling.variables.push(("PGAPPNAME", value)),
+            (Postgres, "options") => self.for_clients.variables.push(("PGOPTIONS", value)),
+            (Postgres, "application_name") => self.for_clients.variables.push(("PGAPPNAME", value)),
             _ => {}
         }
-        self.spelling.parameters.push(parameter.into());
+        self.for_clients.parameters.push(parameter.into());
         Ok(())
     }
 

@@ -11,7 +11,7 @@ use tumult_sim::Sim;
 use super::definition::Definition;
 use super::problem::Problem;
 use super::secrets::Secrets;
-use super::server_url::{ServerUrl, Spelling};
+use super::server_url::{ClientParts, ServerUrl};
 use super::servers::ServerKind;
 use super::{check, real_files, system};
 
@@ -59,7 +59,7 @@ impl TestServers {
             .manifest
             .as_ref()
             .map_or_else(|| "`--server`, `--server-set` or `--server-fault`".into(), |it| it.display().to_string());
-        let (tables, spellings) = wanted.tables()?;
+        let (tables, url_parts) = wanted.tables()?;
         let keys = json!({
             "title": "servers",
             "servers": tables,
@@ -73,10 +73,10 @@ impl TestServers {
         definition.tested = Some(tested);
         let mut variables = std::collections::BTreeMap::new();
         // The first server that has a variable sets it.
-        for (server, spelling) in definition.servers.iter_mut().zip(&spellings).rev() {
+        for (server, for_clients) in definition.servers.iter_mut().zip(&url_parts).rev() {
             let port = server.port.map_or(server.kind.port(), u16::from);
             server.port = NonZeroU16::new(port);
-            let own = server.login().variables(port, spelling);
+            let own = server.login().variables(port, for_clients);
             variables.extend(own.into_iter().map(|(name, value)| (name.to_owned(), value)));
         }
         for machine in &mut definition.machines {
@@ -115,19 +115,19 @@ impl TestServers {
 }
 
 impl Wanted {
-    /// Returns the keys and the spelling of each server. An option changes the stored server of its kind, or adds one.
-    fn tables(&self) -> Result<(Vec<Table>, Vec<Spelling>), String> {
+    /// Returns the keys and the URL parts of each server. An option changes the stored server of its kind, or adds one.
+    fn tables(&self) -> Result<(Vec<Table>, Vec<ClientParts>), String> {
         let mut all = self.servers.clone();
-        let mut spellings = vec![Spelling::default(); all.len()];
+        let mut url_parts = vec![ClientParts::default(); all.len()];
         for option in &self.options {
             let url = ServerUrl::parse(option)?;
             let index = self.servers.iter().position(|stored| url.matches(stored)).unwrap_or(all.len());
             if index == all.len() {
                 all.push(Table::new());
-                spellings.push(Spelling::default());
+                url_parts.push(ClientParts::default());
             }
             url.set_keys(&mut all[index]);
-            spellings[index] = url.spelling;
+            url_parts[index] = url.for_clients;
         }
         let mut kinds = vec![];
         for table in &mut all {
@@ -141,7 +141,7 @@ impl Wanted {
             kinds.push(kind);
         }
         self.settings.iter().try_for_each(|setting| set(&mut all, setting))?;
-        Ok((all, spellings))
+        Ok((all, url_parts))
     }
 }
 

@@ -85,8 +85,7 @@ impl Entry {
         remove_oldest(folder, SIZE_MAX);
         let stored =
             self.store(&snapshot, &inputs).inspect_err(|_| _ = fs::remove_file(self.path.with_extension("tmp")));
-        // Earlier releases kept the cache here.
-        remove_oldest(&artifacts().join(FOLDER), 0);
+        remove_former_cache(&artifacts().join(FOLDER), folder);
         Ok(Cached { disk: stored.map_err(unusable)?, inputs })
     }
 
@@ -148,6 +147,13 @@ fn checksum(bytes: &[u8]) -> u64 {
     hasher.finish()
 }
 
+/// Empties the folder in which earlier releases kept the cache, unless the user has chosen it as the `current` one.
+fn remove_former_cache(former: &Path, current: &Path) {
+    if former.canonicalize().ok() != current.canonicalize().ok() {
+        remove_oldest(former, 0);
+    }
+}
+
 /// Keeps the cache below a size. Errors are ignored, as other processes remove files too.
 fn remove_oldest(folder: &Path, size_max: u64) {
     let paths = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
@@ -187,5 +193,17 @@ mod tests {
         });
         remove_oldest(&folder, 25);
         assert_eq!(disks.map(|disk| disk.exists()), [true, false, true]);
+    }
+
+    #[test]
+    fn former_cache_stays_only_if_it_is_still_used() {
+        let former = artifacts().with_file_name("tmp/former");
+        create_private(&former).unwrap();
+        let disk = former.join("1.disk");
+        fs::write(&disk, [0; 10]).unwrap();
+        remove_former_cache(&former, &former.join("../former"));
+        assert!(disk.exists());
+        remove_former_cache(&former, &former.join(".."));
+        assert!(!disk.exists());
     }
 }
