@@ -113,6 +113,16 @@ impl MariaDb {
         self
     }
 
+    /// Sets an environment variable of the last [`migrate`](Self::migrate) command. `DATABASE_URL` also changes `{url}`.
+    ///
+    /// # Panics
+    /// Panics if there is no such command.
+    #[track_caller]
+    pub fn migrate_env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.preparation.set_variable(name.into(), value.into());
+        self
+    }
+
     /// Adds the server to a simulation.
     ///
     /// # Panics

@@ -1,5 +1,6 @@
 //! The steps that fill a database: SQL, and a project's own migration command.
 
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
@@ -28,7 +29,17 @@ impl<Sql> Preparation<Sql> {
     pub(crate) fn add_command(&mut self, project: PathBuf, words: impl IntoIterator<Item = impl AsRef<OsStr>>) {
         let mut words = words.into_iter().map(|word| word.as_ref().to_owned());
         let program = words.next().expect("the command of `migrate` is empty; name a program").into();
-        self.later.push((MigrationCommand { project, program, arguments: words.collect() }, vec![]));
+        self.later.push((
+            MigrationCommand { project, program, arguments: words.collect(), variables: BTreeMap::new() },
+            vec![],
+        ));
+    }
+
+    /// Sets a variable of the last command.
+    #[track_caller]
+    pub(crate) fn set_variable(&mut self, name: String, value: String) {
+        let (command, _) = self.later.last_mut().expect("`migrate_env` has no command; call `migrate` first");
+        command.variables.insert(name, value);
     }
 }
 
@@ -38,6 +49,7 @@ pub(crate) struct MigrationCommand {
     project: PathBuf,
     program: PathBuf,
     arguments: Vec<OsString>,
+    variables: BTreeMap<String, String>,
 }
 
 impl MigrationCommand {
@@ -54,10 +66,11 @@ impl MigrationCommand {
             panic!("failed to find the migration command `{}`; install it, or correct its path", wanted.display());
         };
         let script = format!("set -e\n{start}\n(cd \"$0\"; export PATH=\"${{1%/*}}:$PATH\"; exec \"$@\")\n{stop}");
+        let url = self.variables.get("DATABASE_URL").map_or(url, String::as_str);
         let with_url =
             |word: &OsString| word.to_str().map_or_else(|| word.clone(), |it| it.replace("{url}", url).into());
         let step = shell.args(["-c", &script]).arg(&project).arg(&program).args(self.arguments.iter().map(with_url));
-        let step = step.env("DATABASE_URL", url).read_only(project);
+        let step = step.env("DATABASE_URL", url).envs(&self.variables).read_only(project);
         let link_and_target = [program.canonicalize().ok(), Some(program)];
         link_and_target.iter().flatten().map(|it| installation_of(it)).fold(step, Command::read_only)
     }

@@ -62,6 +62,15 @@ fn own_command_runs_before_the_sql_and_again_after_a_change() {
 }
 
 #[test]
+fn own_command_gets_the_parameters_of_the_url() {
+    let user = User::new("migrations parameters");
+    write(&user, &[("all", "CREATE SCHEMA own; CREATE TABLE orders AS SELECT 1")]);
+    let options = "--server 'postgres://localhost?options=-csearch_path%3Down' \
+                   --server-set 'postgres.migrate=psql {url} -f db/all'";
+    assert_eq!(query(&user, options, "TABLE own.orders").has(0, &[]).stdout, "1\n");
+}
+
+#[test]
 fn locale_decides_the_case_and_the_order_of_text() {
     let user = User::new("migrations locale");
     write(&user, &[]);
@@ -72,4 +81,5 @@ fn locale_decides_the_case_and_the_order_of_text() {
         assert_eq!(ask(name).has(0, &[]).stdout, answer);
     }
     ask("xx_YY").has(1, &["invalid locale name \"xx_YY\""]);
+    ask("en-YY-x-icu").has(1, &["collation \"en-YY-x-icu\""]);
 }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use tumult_sim::Sim;
 use tumult_sim::process::{Command, command};
 
-use self::login::Login;
+use self::login::{Login, quoted};
 use self::migrations::Migration;
 use crate::installation::Package;
 use crate::options::Options;
@@ -180,6 +180,16 @@ impl Postgres {
         self
     }
 
+    /// Sets an environment variable of the last [`migrate`](Self::migrate) command. `DATABASE_URL` also changes `{url}`.
+    ///
+    /// # Panics
+    /// Panics if there is no such command.
+    #[track_caller]
+    pub fn migrate_env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.preparation.set_variable(name.into(), value.into());
+        self
+    }
+
     /// Adds the server and its standby to a simulation.
     ///
     /// # Panics
@@ -221,7 +231,10 @@ impl Postgres {
             .args(["--no-sync", "--wal-segsize=1"]);
         let mut server = self.configure(run(executable)).prepare(initdb);
         let shell = self.configure(run("/bin/sh".into()).read_only(tools.join("..")));
-        let login = self.login.commands().into_iter().map(Migration::Text);
+        // ICU accepts any name, so a typo would silently select its default order.
+        let icu = self.locale.iter().filter(|name| name.ends_with("-x-icu") && !name.contains("-u-"));
+        let check = icu.map(|name| format!("SELECT '' COLLATE {}", quoted(name)));
+        let login = check.chain(self.login.commands()).map(Migration::Text);
         let first: Vec<_> = login.chain(self.preparation.first.clone()).collect();
         if !first.is_empty() {
             server = server.prepare(migrations::step(shell.clone(), &tools, &first));

@@ -39,6 +39,13 @@ pub(super) struct ClientParts {
     pub(super) variables: Vec<(&'static str, String)>,
 }
 
+impl ClientParts {
+    /// Returns whether they name a driver or have parameters. Otherwise the preset's own URL suits more tools.
+    pub(super) fn affects_migrations(&self) -> bool {
+        !self.parameters.is_empty() || self.scheme.as_ref().is_some_and(|scheme| scheme.contains('+'))
+    }
+}
+
 impl ServerUrl {
     pub(super) fn parse(option: &str) -> Result<Self, String> {
         Self::read(option).map_err(|reason| {

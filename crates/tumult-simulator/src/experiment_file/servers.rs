@@ -50,6 +50,9 @@ pub(super) struct Server {
     /// The real directory in which that command runs.
     #[serde(skip)]
     pub(super) project: PathBuf,
+    /// The variables that give it the scheme and the parameters of a `--server` URL.
+    #[serde(skip)]
+    pub(super) migrate_env: Vec<(&'static str, String)>,
     /// Postgres: an installed locale such as `C.UTF-8`, or an ICU collation such as `en-US-x-icu`. Default: `C`.
     locale: Option<String>,
     /// Postgres, Mariadb and Redis: the application's user. Default: `postgres`, `root` or `default`.
@@ -268,6 +271,8 @@ impl Server {
                 let server = self.database.iter().fold(server, Postgres::database);
                 let server = self.migrations.iter().fold(server, Postgres::migrations);
                 let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
+                let server =
+                    self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));
                 let server = self.locale.iter().fold(server, Postgres::locale);
                 declare!(self.sql.iter().fold(server, Postgres::sql))
             }
@@ -282,6 +287,8 @@ impl Server {
             ServerKind::Mariadb => {
                 let server = self.database.iter().fold(MariaDb::new(name), MariaDb::database);
                 let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
+                let server =
+                    self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));
                 declare!(self.sql.iter().fold(server, MariaDb::sql))
             }
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),

@@ -76,6 +76,10 @@ impl TestServers {
         for (server, for_clients) in definition.servers.iter_mut().zip(&url_parts).rev() {
             let port = server.port.map_or(server.kind.port(), u16::from);
             server.port = NonZeroU16::new(port);
+            if server.migrate.is_some() && for_clients.affects_migrations() {
+                let over_tcp = ClientParts { has_numeric_host: true, ..for_clients.clone() };
+                server.migrate_env = server.login().variables(server.kind.port(), &over_tcp);
+            }
             let own = server.login().variables(port, for_clients);
             variables.extend(own.into_iter().map(|(name, value)| (name.to_owned(), value)));
         }

@@ -3,6 +3,9 @@
 use super::name::Name;
 use super::unsupported;
 
+/// The attributes with which Liquibase can skip a changeset.
+const CONDITIONS: [&str; 5] = ["dbms", "context", "contextfilter", "labels", "ignore"];
+
 /// The part of a file that migrates upwards.
 #[derive(Debug)]
 pub(super) struct Section {
@@ -111,7 +114,12 @@ fn annotation(line: &[u8]) -> Option<Annotation> {
         | ["transactional", "false"]
         | ["tern", "disable-tx"]
         | ["atlas", "txmode", "none"] => Annotation::NoTransaction,
+        // Liquibase runs such changes only under conditions.
+        ["changeset", _author, _id, attributes @ ..] if attributes.iter().any(|word| CONDITIONS.contains(word)) => {
+            Annotation::Unsupported
+        }
         ["+goose", "envsub", "on"]
+        | ["preconditions", "onfail" | "onerror", ..]
         | ["atlas", "txtar" | "checkpoint", ..]
         | ["!include", ..]
         | ["!", "include", ..] => Annotation::Unsupported,

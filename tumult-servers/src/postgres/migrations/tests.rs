@@ -80,6 +80,7 @@ fn unsupported_migration_is_named_with_the_way_out() {
         vec![("V1__a.sql", ""), ("V1__a.sql.conf", "shouldExecute=${a}==b")],
         vec![("V1__a.sql", "SELECT '${flyway:user}'")],
         vec![("1_a.sql", "-- +goose Up\n-- +goose ENVSUB ON")],
+        vec![("1_a.sql", "--changeset ann:1 dbms:h2")],
     ] {
         let error = read(&files).unwrap_err();
         assert!(error.contains(&format!("`{}`", files[0].0)) && error.contains("`migrate`"), "{error}");
