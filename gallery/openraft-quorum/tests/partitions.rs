@@ -147,7 +147,7 @@ async fn serve(id: u64, stored: &Observed<BTreeSet<(u64, String)>>) -> Result<()
 }
 
 // With more partitions, the cluster seldom has a leader.
-#[tumult_sim::test(search = "seeds")]
+#[tumult_sim::test(search = "seeds", seeds = 200)]
 fn stored_entries_are_kept(sim: &mut Sim) {
     let stored = sim.observe("stored entries", BTreeSet::new());
     for id in 0..NODES {
