@@ -1,17 +1,18 @@
 //! The requests and responses of HTTP/1.1, with their bodies and without their headers.
 
-use std::collections::VecDeque;
-
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
+use tumult_base::message::{Meaning, Message, Session, Verb};
 
-use crate::{Protocol, Rest, Side, text};
+use crate::{Protocol, Rest, Side, operation, text};
 
 const HEADERS_MAX: usize = 128;
 
 #[derive(Default)]
 struct Http1 {
-    /// For each request without a response, whether its method is `HEAD`.
-    unanswered: VecDeque<bool>,
+    /// For each request, whether its method is `HEAD`.
+    is_head: Vec<bool>,
+    /// Number of final responses. A server can send one before it has the whole request.
+    answered: usize,
     /// For each side, the length of the complete chunks of its unfinished message.
     scanned: [usize; 2],
 }
@@ -25,7 +26,7 @@ pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
 }
 
 impl Protocol for Http1 {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         let message = if side == Side::Client { self.request(rest)? } else { self.response(rest)? };
         self.scanned[side as usize] = 0;
         Some(message)
@@ -33,7 +34,7 @@ impl Protocol for Http1 {
 }
 
 impl Http1 {
-    fn request(&mut self, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn request(&mut self, rest: Rest<'_>) -> Option<Message> {
         let mut headers = [EMPTY_HEADER; HEADERS_MAX];
         let mut head = Request::new(&mut headers);
         let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
@@ -41,16 +42,19 @@ impl Http1 {
         let (len, body) =
             body(head.headers, Rest { bytes: &rest.bytes[start..], ..rest }, scanned).unwrap_or((Some(0), vec![]));
         let len = message_len(rest, start, len)?;
-        self.unanswered.push_back(head.method? == "HEAD");
-        Some((len, with_body(&format!("{} {}", head.method?, head.path?), &body.concat())))
+        let (method, path, body) = (head.method?, head.path?, body.concat());
+        let call = Some(self.is_head.len());
+        self.is_head.push(method == "HEAD");
+        let words = with_body(&format!("{method} {path}"), &body);
+        Some(Message { call, ..Message::new(len, words, request(method, path, &body)) })
     }
 
-    fn response(&mut self, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn response(&mut self, rest: Rest<'_>) -> Option<Message> {
         let mut headers = [EMPTY_HEADER; HEADERS_MAX];
         let mut head = Response::new(&mut headers);
         let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
         let (code, bytes) = (head.code?, &rest.bytes[start..]);
-        let is_empty = code < 200 || self.unanswered.front() == Some(&true) || [204, 304].contains(&code);
+        let is_empty = code < 200 || self.is_head.get(self.answered) == Some(&true) || [204, 304].contains(&code);
         let scanned = &mut self.scanned[Side::Server as usize];
         // Without a length, the body ends with the connection.
         let (len, body) = if is_empty {
@@ -59,11 +63,19 @@ impl Http1 {
             body(head.headers, Rest { bytes, ..rest }, scanned).unwrap_or((None, vec![bytes]))
         };
         let len = message_len(rest, start, len)?;
-        if code >= 200 {
-            self.unanswered.pop_front();
-        }
-        Some((len, with_body(&format!("{code} {}", head.reason?), &body.concat())))
+        let (call, is_final) = (Some(self.answered), code >= 200);
+        self.answered += usize::from(is_final);
+        let words = with_body(&format!("{code} {}", head.reason?), &body.concat());
+        let meaning = if code >= 500 { Meaning::Error } else { Meaning::Other };
+        Some(Message { call, session: is_final.then_some(Session::Idle), ..Message::new(len, words, meaning) })
     }
+}
+
+/// Returns the meaning of a request in any version of HTTP.
+pub(crate) fn request(method: &str, path: &str, body: &[u8]) -> Meaning {
+    let is_idempotent = ["GET", "HEAD", "OPTIONS", "PUT", "DELETE"].contains(&method);
+    let (target, parts) = (path.split('?').next().unwrap_or_default(), vec![format!("{method} {path}"), text(body)]);
+    operation(method, target, parts, if is_idempotent { Verb::Idempotent } else { Verb::Other })
 }
 
 /// The length of a body in its stream, if its end is known, and the pieces of its contents.
@@ -130,6 +142,7 @@ mod tests {
             HTTP/1.1 202 Accepted\r\ntransfer-encoding: chunked\r\n\r\n1\r\no\r\n1\r\nk\r\n0\r\nsum: 1\r\n\r\n\
             HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n\
             HTTP/1.0 503 Busy\r\n\r\n\xff\0";
+        assert_eq!(crate::calls(client, server), ["012", "0012"]);
         let [client, server] = words(client, server);
         assert_eq!(client, ["POST /orders 64", "HEAD /", "GET /a"]);
         assert_eq!(server, ["100 Continue", "202 Accepted ok", "200 OK", "503 Busy (2 bytes)"]);

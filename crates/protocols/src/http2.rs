@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use loona_hpack::Decoder;
+use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
 
-use crate::{Protocol, Rest, Side, number, text};
+use crate::{Protocol, Rest, Side, http1, number, text};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEADER_LEN: usize = 9;
@@ -70,12 +71,12 @@ pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
 }
 
 impl Protocol for Http2 {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         if side == Side::Client && !std::mem::replace(&mut self.has_begun, true) {
-            return Some((PREFACE.len(), "HTTP/2 preface".to_owned()));
+            return Some(Message::new(PREFACE.len(), "HTTP/2 preface", Meaning::Other));
         }
         rest.whole(HEADER_LEN + number(rest.bytes, 0, 3)?)?;
-        self.directions[side as usize].frame(rest.bytes)
+        self.directions[side as usize].frame(side, rest.bytes)
     }
 }
 
@@ -98,20 +99,23 @@ struct GrpcStream {
 }
 
 impl Direction {
-    /// Returns the length and the description of the first frame.
-    fn frame(&mut self, bytes: &[u8]) -> Option<(usize, String)> {
+    /// Returns the first frame. The number of its call is that of its stream.
+    fn frame(&mut self, side: Side, bytes: &[u8]) -> Option<Message> {
         let (len, stream) = (number(bytes, 0, 3)?, number(bytes, 5, 4)? & 0x7fff_ffff);
         let (kind, flags) = (bytes[3], bytes[4]);
         let payload = &bytes[HEADER_LEN..bytes.len().min(HEADER_LEN + len)];
         let error = |at| number(payload, at, 4).map(|code| name(&ERRORS, code));
         let mut words = FRAMES.get(usize::from(kind)).map_or_else(|| format!("frame {kind}"), ToString::to_string);
+        let block = match &*words {
+            "HEADERS" => unpadded(payload, flags, len).get(5 * usize::from(flags & PRIORITY != 0)..),
+            "PUSH_PROMISE" => unpadded(payload, flags, len).get(4..),
+            "CONTINUATION" => Some(payload),
+            _ => None,
+        };
+        let (headers, meaning) =
+            block.filter(|_| payload.len() == len).and_then(|part| self.headers(stream, part, flags)).unzip();
         let details = match &*words {
             "DATA" => Some(self.data(stream, unpadded(payload, flags, len)).unwrap_or_else(|| format!("{len} bytes"))),
-            "HEADERS" | "PUSH_PROMISE" if payload.len() == len => {
-                let skipped = if words == "PUSH_PROMISE" { 4 } else { 5 * usize::from(flags & PRIORITY != 0) };
-                unpadded(payload, flags, len).get(skipped..).and_then(|part| self.headers(stream, part, flags))
-            }
-            "CONTINUATION" if payload.len() == len => self.headers(stream, payload, flags),
             "SETTINGS" | "PING" if flags & END_STREAM != 0 => Some("ack".to_owned()),
             "SETTINGS" => {
                 let setting = |s: &[u8]| Some(format!("{}={}", name(&SETTINGS, number(s, 0, 2)?), number(s, 2, 4)?));
@@ -122,8 +126,9 @@ impl Direction {
                 format!("{error} after stream {last} {}", text(&payload[8..])).trim_end().to_owned()
             }),
             "WINDOW_UPDATE" => number(payload, 0, 4).map(|increment| format!("+{increment}")),
-            _ => None,
+            _ => headers,
         };
+        let call = matches!(&*words, "DATA" | "HEADERS" | "CONTINUATION" | "RST_STREAM").then_some(stream);
         let ends = matches!(&*words, "DATA" | "HEADERS") && flags & END_STREAM != 0;
         let subject = match stream {
             0 => (words == "WINDOW_UPDATE").then(|| "connection".to_owned()),
@@ -132,17 +137,19 @@ impl Direction {
         for part in [subject, details].into_iter().flatten().filter(|part| !part.is_empty()) {
             _ = write!(words, " {part}");
         }
-        Some((HEADER_LEN + len, if ends { words + ", end" } else { words }))
+        let words = if ends { words + ", end" } else { words };
+        let session = (ends && side == Side::Server).then_some(Session::Idle);
+        Some(Message { call, session, ..Message::new(HEADER_LEN + len, words, meaning.unwrap_or_default()) })
     }
 
     /// Describes a block of headers, if this part ends it: the request or the status.
-    fn headers(&mut self, stream: usize, part: &[u8], flags: u8) -> Option<String> {
+    fn headers(&mut self, stream: usize, part: &[u8], flags: u8) -> Option<(String, Meaning)> {
         self.block.extend(part);
         if flags & END_HEADERS == 0 {
             return None;
         }
         let Ok(headers) = self.headers.decode(&std::mem::take(&mut self.block)) else {
-            return Some("(invalid)".to_owned());
+            return Some(("(invalid)".to_owned(), Meaning::Other));
         };
         let value =
             |name: &str| headers.iter().find(|header| header.0 == name.as_bytes()).map(|header| text(&header.1));
@@ -151,7 +158,16 @@ impl Direction {
         }
         let status = value("grpc-status").map(|status| format!("grpc-status={status}"));
         let shown = [value(":method"), value(":path"), value(":status"), status, value("grpc-message")];
-        Some(shown.into_iter().flatten().collect::<Vec<_>>().join(" ").trim_end().to_owned())
+        let meaning = match &shown {
+            [_, Some(path), ..] if self.grpc.contains_key(&stream) => {
+                Meaning::Operation(Operation { kind: path.clone(), parts: vec![path.clone()], verb: Verb::Procedure })
+            }
+            [Some(method), Some(path), ..] => http1::request(method, path, &[]),
+            [_, _, Some(code), ..] if code.starts_with('5') => Meaning::Error,
+            _ if value("grpc-status").is_some_and(|code| code != "0") => Meaning::Error,
+            _ => Meaning::Other,
+        };
+        Some((shown.into_iter().flatten().collect::<Vec<_>>().join(" ").trim_end().to_owned(), meaning))
     }
 
     /// Describes the gRPC messages that begin in the data of a frame, if there are any.
@@ -220,6 +236,7 @@ mod tests {
         let trailers = [("grpc-status", "14"), ("grpc-message", "no leader")];
         // The second block refers to the table that the first one has filled.
         let server = [1, 3].map(|stream| frame(1, END_HEADERS | END_STREAM, stream, &block(&mut encoder, &trailers)));
+        assert_eq!(crate::calls(&client.concat(), &server.concat()), ["-1111", "13"]);
         let [client, server] = words(&client.concat(), &server.concat());
         assert_eq!(
             client[1..],

@@ -1,10 +1,10 @@
-//! Describes the messages of a TCP connection in words, for reports and for the conditions of faults.
+//! Decodes the messages of a TCP connection, for the conditions of faults, searches, checks and reports.
 //!
 //! The protocol is recognized by the first bytes, not by a port. Each module decodes one, up to the first bytes that it
 //! does not understand. Libraries parse HTTP/1.1, the headers of HTTP/2, Redis, and the replies of Postgres.
 //!
-//! A description has the values of its message, so that reports can follow them. It begins with `push` if the message
-//! answers no request.
+//! Each [`Message`] has a meaning, and the number of the call that it makes or answers. Its description has its values, so
+//! that reports can follow them. Neither depends on how the bytes are split.
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
@@ -14,12 +14,14 @@ mod mysql;
 mod nats;
 mod postgres;
 mod redis;
+mod sql;
 mod tls;
 
-use std::ops::Range;
+use tumult_base::fixed_words;
+use tumult_base::message::{Meaning, Message, Operation, Verb};
 
-/// The messages of one direction, in order: the place of each in the stream, and its description.
-pub type Messages = Vec<(Range<usize>, String)>;
+/// The messages of one direction, in order.
+pub type Messages = Vec<Message>;
 
 /// A protocol is unknown unless this many bytes show it.
 const UNRECOGNIZED_MAX: usize = 1 << 16;
@@ -47,9 +49,8 @@ impl Rest<'_> {
 
 /// The state of a connection whose protocol is known.
 trait Protocol {
-    /// Returns the length and the description of the next message of a side. After `None`, the next call for that side
-    /// begins with the same bytes.
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)>;
+    /// Returns the next message of a side. After `None`, the next call for that side begins with the same bytes.
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message>;
 }
 
 /// Describes one connection, as its bytes arrive.
@@ -76,9 +77,10 @@ impl Decoder {
         }
         let (mut all, mut used) = ([vec![], vec![]], [0; 2]);
         // The meaning of a message can depend on an earlier one of the other side.
-        while let Some((side, len, words)) = self.next(used, is_final) {
+        while let Some((side, message)) = self.next(used, is_final) {
+            let len = message.bytes.len();
             assert!(len > 0, "a message has bytes");
-            all[side].push((self.described[side]..self.described[side] + len, words));
+            all[side].push(Message { bytes: self.described[side]..self.described[side] + len, ..message });
             self.described[side] += len;
             used[side] += len;
         }
@@ -88,12 +90,11 @@ impl Decoder {
         Some(all)
     }
 
-    /// Returns the side, the length and the description of a message that follows the `used` bytes.
-    fn next(&mut self, used: [usize; 2], is_final: bool) -> Option<(usize, usize, String)> {
+    /// Returns a message that follows the `used` bytes, with its side.
+    fn next(&mut self, used: [usize; 2], is_final: bool) -> Option<(usize, Message)> {
         [Side::Client, Side::Server].into_iter().enumerate().find_map(|(n, side)| {
             let bytes = self.pending[n].get(used[n]..).filter(|rest| !rest.is_empty())?;
-            let (len, words) = self.protocol.as_mut()?.next(side, Rest { bytes, is_final })?;
-            Some((n, len, words))
+            Some((n, self.protocol.as_mut()?.next(side, Rest { bytes, is_final })?))
         })
     }
 }
@@ -143,16 +144,10 @@ fn text(bytes: &[u8]) -> String {
     line + if bytes.len() > SHOWN { "…" } else { "" }
 }
 
-/// Returns a statement without the indentation and the line breaks of its source code.
-fn sql(bytes: &[u8]) -> String {
-    let words: Vec<&[u8]> = bytes.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect();
-    text(&words.join(&b' '))
-}
-
-/// Returns the beginning of a prepared statement, which each of its executions repeats.
-fn brief(statement: &str) -> String {
-    const SHOWN: usize = 160;
-    statement.chars().take(SHOWN).chain(statement.chars().nth(SHOWN).map(|_| '…')).collect()
+/// Returns the meaning of an operation with this `name` on a `target`, such as a key or a path, whose IDs are values.
+fn operation(name: &str, target: &str, parts: Vec<String>, verb: Verb) -> Meaning {
+    let kind: Vec<&str> = [name].into_iter().chain(fixed_words(target)).collect();
+    Meaning::Operation(Operation { kind: kind.join(" "), parts, verb })
 }
 
 #[cfg(test)]
@@ -181,7 +176,15 @@ fn words(client: &[u8], server: &[u8]) -> [Vec<String>; 2] {
         }
     }
     assert_eq!(gradual, describe([client, server]));
-    gradual.map(|messages| messages.into_iter().map(|(_, text)| text).collect())
+    gradual.map(|messages| messages.into_iter().map(|message| message.text).collect())
+}
+
+/// Returns the calls of the messages in both directions: a digit for each, or a dash if it has none.
+#[cfg(test)]
+fn calls(client: &[u8], server: &[u8]) -> [String; 2] {
+    words(client, server);
+    let digit = |message: &Message| message.call.map_or_else(|| "-".into(), |call| call.to_string());
+    describe([client, server]).map(|messages| messages.iter().map(digit).collect())
 }
 
 #[cfg(test)]

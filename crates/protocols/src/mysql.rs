@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use tumult_base::message::{Meaning, Message, Session, Verb};
+
+use crate::sql::{Dialect, Statement};
 use crate::tls::Tls;
-use crate::{Protocol, Rest, Side, brief, sql, text};
+use crate::{Protocol, Rest, Side, operation, text};
 
 const HEADER_LEN: usize = 4;
 /// The first byte of a server's greeting.
@@ -12,6 +15,8 @@ const VERSION: u8 = 10;
 const WITH_DATABASE: usize = 1 << 3;
 const TLS: usize = 1 << 11;
 const QUERY_ATTRIBUTES: usize = 1 << 27;
+/// A flag in the status of a server.
+const IN_TRANSACTION: u8 = 1;
 /// Number of bytes before the user of a login.
 const LOGIN_HEADER_LEN: usize = 32;
 /// The first bytes of commands.
@@ -34,20 +39,20 @@ struct Packet<'a> {
 }
 
 /// A prepared statement.
-struct Statement {
-    text: String,
+struct Prepared {
+    statement: Statement,
     /// The type of each parameter, which an execution sends only if it has changed.
     types: Vec<u8>,
 }
 
-impl Statement {
+impl Prepared {
     /// Describes an execution from the bytes after its command.
-    fn execute(&mut self, bytes: &[u8], has_attributes: bool) -> String {
-        let values = self.parameters(bytes, has_attributes).map(|values| format!(" with {values}"));
-        format!("Execute {}{}", self.text, values.unwrap_or_default())
+    fn execute(&mut self, bytes: &[u8], has_attributes: bool) -> (String, Meaning) {
+        let values = self.parameters(bytes, has_attributes).unwrap_or_default();
+        (format!("Execute {}", self.statement.describe(&values)), self.statement.with(values))
     }
 
-    fn parameters(&mut self, bytes: &[u8], has_attributes: bool) -> Option<String> {
+    fn parameters(&mut self, bytes: &[u8], has_attributes: bool) -> Option<Vec<String>> {
         // They follow the ID, the flags and the number of iterations.
         let mut rest = bytes.get(9..)?;
         if has_attributes && take_integer(&mut rest)? != self.types.len() {
@@ -71,9 +76,12 @@ struct MySql {
     has_begun: [bool; 2],
     tls: Tls,
     /// The prepared statements, by their IDs.
-    statements: BTreeMap<usize, Statement>,
+    statements: BTreeMap<usize, Prepared>,
     /// The commands that wait for an answer, each with the statement that it prepares.
-    unanswered: VecDeque<(u8, Option<String>)>,
+    unanswered: VecDeque<(u8, Option<Statement>)>,
+    /// Number of commands whose answers have begun. The login is call 0.
+    answered: usize,
+    session: Session,
     /// The latest answer; `None` during the login.
     answer: Option<Answer>,
 }
@@ -93,66 +101,76 @@ pub(crate) fn recognize([client, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol
 }
 
 impl Protocol for MySql {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         let has_begun = std::mem::replace(&mut self.has_begun[side as usize], true);
         if has_begun && self.capabilities & TLS != 0 {
             return self.tls.next(side, rest);
         }
         let packet = packet(rest.bytes)?;
-        let words = match (side, has_begun) {
-            (Side::Server, false) => "Handshake".to_owned(),
+        match (side, has_begun) {
+            (Side::Server, false) => Some(packet.message("Handshake", Meaning::Setup)),
             (Side::Client, false) => {
                 let user = packet.body.get(LOGIN_HEADER_LEN..).filter(|_| self.capabilities & WITH_DATABASE != 0);
-                format!("Login{}", user.and_then(database).unwrap_or_default())
+                let words = format!("Login{}", user.and_then(database).unwrap_or_default());
+                Some(Message { call: Some(0), ..packet.message(words, Meaning::Setup) })
             }
-            (Side::Client, true) => self.command(&packet)?,
-            (Side::Server, true) => self.reply(&packet),
-        };
-        Some((HEADER_LEN + packet.body.len(), words))
+            (Side::Client, true) => self.command(&packet),
+            (Side::Server, true) => Some(self.reply(&packet)),
+        }
     }
 }
 
 impl MySql {
     /// Returns `None` for an execution whose statement the server has yet to name.
-    fn command(&mut self, packet: &Packet<'_>) -> Option<String> {
-        let (0, Some((&kind, rest))) = (packet.number, packet.body.split_first()) else { return Some("Data".into()) };
+    fn command(&mut self, packet: &Packet<'_>) -> Option<Message> {
+        let latest = self.answered + self.unanswered.len();
+        let (0, Some((&kind, rest))) = (packet.number, packet.body.split_first()) else {
+            return Some(Message { call: Some(latest), ..packet.message("Data", Meaning::Other) });
+        };
         let has_attributes = self.capabilities & QUERY_ATTRIBUTES != 0;
-        let words = match kind {
-            QUERY if has_attributes => format!("Query {}", sql(rest.strip_prefix(b"\0\x01").unwrap_or(rest))),
-            QUERY => format!("Query {}", sql(rest)),
-            PREPARE => format!("Prepare {}", sql(rest)),
+        let prepared = (kind == PREPARE).then(|| Statement::new(rest, Dialect::MySql));
+        let unknown = |name: &str| (name.to_owned(), operation(name, "", vec![name.into(), text(rest)], Verb::Other));
+        let (words, meaning) = match kind {
+            QUERY => {
+                let sql = rest.strip_prefix(b"\0\x01").filter(|_| has_attributes).unwrap_or(rest);
+                let query = Statement::new(sql, Dialect::MySql);
+                (format!("Query {}", query.line), query.with(vec![]))
+            }
+            PREPARE => (format!("Prepare {}", prepared.as_ref()?.line), Meaning::Preparation),
             EXECUTE => match rest.get(..4).and_then(|id| self.statements.get_mut(&integer(id))) {
                 Some(statement) => statement.execute(rest, has_attributes),
                 None if self.unanswered.iter().any(|(command, _)| *command == PREPARE) => return None,
-                None => "Execute a statement".into(),
+                None => unknown("Execute a statement"),
             },
-            USE => format!("Use {}", text(rest)),
-            CHANGE_USER => format!("ChangeUser{}", database(rest).unwrap_or_default()),
-            QUIT => "Quit".into(),
-            PING => "Ping".into(),
-            CLOSE => "Close".into(),
-            _ => format!("Command {kind}"),
+            USE => (format!("Use {}", text(rest)), Meaning::Other),
+            CHANGE_USER => (format!("ChangeUser{}", database(rest).unwrap_or_default()), Meaning::Other),
+            QUIT => ("Quit".into(), Meaning::Goodbye),
+            PING => ("Ping".into(), Meaning::Other),
+            CLOSE => ("Close".into(), Meaning::Setup),
+            _ => unknown(&format!("Command {kind}")),
         };
-        if ![QUIT, LONG_DATA, CLOSE].contains(&kind) {
-            self.unanswered.push_back((kind, (kind == PREPARE).then(|| brief(&sql(rest)))));
-        }
-        Some(words)
+        let has_answer = ![QUIT, LONG_DATA, CLOSE].contains(&kind);
+        self.unanswered.extend(has_answer.then_some((kind, prepared)));
+        Some(Message { call: has_answer.then_some(latest + 1), ..packet.message(words, meaning) })
     }
 
-    fn reply(&mut self, &Packet { number, body }: &Packet<'_>) -> String {
+    fn reply(&mut self, packet: &Packet<'_>) -> Message {
+        let Packet { number, body } = *packet;
         if self.answer.as_ref().map_or(number == 1, |it| number != it.next_number) {
+            self.answered += usize::from(!self.unanswered.is_empty());
             let (command, prepared) = self.unanswered.pop_front().unwrap_or_default();
-            if let Some((text, id)) = prepared.zip(body.get(1..5)) {
-                self.statements
-                    .insert(integer(id), Statement { text, types: vec![0; body.get(7..9).map_or(0, integer)] });
+            if let Some((statement, id)) = prepared.zip(body.get(1..5)) {
+                let types = vec![0; body.get(7..9).map_or(0, integer)];
+                self.statements.insert(integer(id), Prepared { statement, types });
             }
             self.answer = Some(Answer { command, types: vec![], packets: 0, next_number: number });
         }
-        let Some(answer) = &mut self.answer else { return status(body).unwrap_or_else(|| "Authentication".into()) };
-        answer.types.extend(body.last_chunk::<6>().filter(|_| body.starts_with(CATALOGUE)).map(|it| it[0]));
-        let words = part_of_answer(answer.command, &answer.types, answer.packets, body);
-        (answer.packets, answer.next_number) = (answer.packets + 1, number.wrapping_add(1));
-        words
+        let message = match &mut self.answer {
+            Some(answer) => answer.add(packet),
+            None => packet.status().unwrap_or_else(|| packet.message("Authentication", Meaning::Setup)),
+        };
+        self.session = message.session.unwrap_or(self.session);
+        Message { call: Some(self.answered), session: Some(self.session), ..message }
     }
 }
 
@@ -168,31 +186,43 @@ fn packet(bytes: &[u8]) -> Option<Packet<'_>> {
     Some(Packet { number: *bytes.get(3)?, body: bytes.get(HEADER_LEN..HEADER_LEN + integer(&bytes[..3]))? })
 }
 
-/// Describes the packet with this `index` in the answer to a `command`, whose columns have these `types`.
-fn part_of_answer(command: u8, types: &[u8], index: usize, mut body: &[u8]) -> String {
-    match (index, body) {
-        (0, [0, ..]) if command == PREPARE => "OK".into(),
-        (0, _) | (_, [0xff, ..]) => status(body).unwrap_or_else(|| "Result".into()),
-        (_, [0xfe, ..]) => "End".into(),
-        _ if body.starts_with(CATALOGUE) => "Column".into(),
-        _ if command == QUERY => {
-            format!("Row {}", std::iter::from_fn(|| take_value(&mut body)).collect::<Vec<_>>().join(" | "))
-        }
-        _ => {
-            // The bits of the nulls begin after a byte and two bits.
-            let parts = body.split_at_checked((types.len() + 10).div_ceil(8)).filter(|_| !types.is_empty());
-            let values = parts.and_then(|(nulls, rest)| binary_values(types, nulls, 10, rest));
-            values.map_or_else(|| "Row".into(), |values| format!("Row {values}"))
-        }
+impl Answer {
+    fn add(&mut self, packet: &Packet<'_>) -> Message {
+        let mut body = packet.body;
+        let row = |values: Vec<String>| packet.message(format!("Row {}", values.join(" | ")), Meaning::Row);
+        let message = match (self.packets, body) {
+            (0, [0, ..]) if self.command == PREPARE => packet.message("OK", Meaning::Other),
+            (0, _) | (_, [0xff, ..]) => packet.status().unwrap_or_else(|| packet.message("Result", Meaning::Other)),
+            // Both forms of this packet have two bytes before their flags.
+            (_, [0xfe, ..]) => {
+                Message { session: body.get(3..).and_then(session), ..packet.message("End", Meaning::Other) }
+            }
+            _ if body.starts_with(CATALOGUE) => {
+                self.types.extend(body.last_chunk::<6>().map(|end| end[0]));
+                packet.message("Column", Meaning::Other)
+            }
+            _ if self.command == QUERY => row(std::iter::from_fn(|| take_value(&mut body)).collect()),
+            _ => {
+                // The bits of the nulls begin after a byte and two bits.
+                let parts =
+                    body.split_at_checked((self.types.len() + 10).div_ceil(8)).filter(|_| !self.types.is_empty());
+                let values = parts.and_then(|(nulls, rest)| binary_values(&self.types, nulls, 10, rest));
+                values.map_or_else(|| packet.message("Row", Meaning::Row), row)
+            }
+        };
+        // The result of a further statement can follow that of one without rows.
+        self.packets = if matches!(message.meaning, Meaning::Written(_)) { 0 } else { self.packets + 1 };
+        self.next_number = packet.number.wrapping_add(1);
+        message
     }
 }
 
 /// Describes values of these `types`. `nulls` has a bit for each, from the `first_bit` on.
-fn binary_values(types: &[u8], nulls: &[u8], first_bit: usize, mut bytes: &[u8]) -> Option<String> {
+fn binary_values(types: &[u8], nulls: &[u8], first_bit: usize, mut bytes: &[u8]) -> Option<Vec<String>> {
     let value = |(bit, kind): (usize, &u8)| {
         if nulls.get(bit / 8)? >> (bit % 8) & 1 == 1 { Some("NULL".into()) } else { take_binary(*kind, &mut bytes) }
     };
-    Some((first_bit..).zip(types).map(value).collect::<Option<Vec<_>>>()?.join(" | "))
+    (first_bit..).zip(types).map(value).collect()
 }
 
 /// Removes a value, by the number of its type. Integers are taken to have a sign.
@@ -224,19 +254,33 @@ fn take_array<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     bytes.split_off(..N)?.try_into().ok()
 }
 
-/// Describes a packet that reports success or an error.
-fn status(body: &[u8]) -> Option<String> {
-    match body.split_first()? {
-        (0, mut rest) => Some(match (take_integer(&mut rest)?, take_integer(&mut rest)?) {
-            (0, _) => "OK".into(),
-            (rows, 0) => format!("OK rows={rows}"),
-            (rows, id) => format!("OK rows={rows} id={id}"),
-        }),
-        (0xff, [low, high, b'#', _, _, _, _, _, message @ ..] | [low, high, message @ ..]) => {
-            Some(format!("error {} {}", integer(&[*low, *high]), text(message)))
-        }
-        _ => None,
+impl Packet<'_> {
+    fn message(&self, words: impl Into<String>, meaning: Meaning) -> Message {
+        Message::new(HEADER_LEN + self.body.len(), words, meaning)
     }
+
+    /// Returns its message if it reports success or an error.
+    fn status(&self) -> Option<Message> {
+        match self.body.split_first()? {
+            (0, mut rest) => {
+                let (rows, id) = (take_integer(&mut rest)?, take_integer(&mut rest)?);
+                let words = match (rows, id) {
+                    (0, _) => "OK".into(),
+                    (_, 0) => format!("OK rows={rows}"),
+                    _ => format!("OK rows={rows} id={id}"),
+                };
+                Some(Message { session: session(rest), ..self.message(words, Meaning::Written(rows as u64)) })
+            }
+            (0xff, [low, high, b'#', _, _, _, _, _, reason @ ..] | [low, high, reason @ ..]) => {
+                Some(self.message(format!("error {} {}", integer(&[*low, *high]), text(reason)), Meaning::Error))
+            }
+            _ => None,
+        }
+    }
+}
+
+fn session(flags: &[u8]) -> Option<Session> {
+    Some(if flags.first()? & IN_TRANSACTION == 0 { Session::Idle } else { Session::InTransaction })
 }
 
 fn take_value(bytes: &mut &[u8]) -> Option<String> {
@@ -312,6 +356,7 @@ mod tests {
             stream(&[(1, b"\x02"), (2, b"\x03def"), (3, b"\x0264\xfb"), (4, b"\xfe")]),
             stream(&[(1, b"\0\x07\0\0\0"), (1, b"\0\x01\xfc\0\x01"), (1, b"\xff\xbd\x04#40001Deadlock")]),
         ];
+        assert_eq!(crate::calls(&client, &server.concat()), ["0123-4", "-01111234"]);
         let [client, server] = words(&client, &server.concat()).map(|all| all.join("; "));
         assert_eq!(client, "Login; Query SELECT 64; Prepare INSERT; Execute INSERT; Close; Execute INSERT");
         assert_eq!(

@@ -5,10 +5,12 @@ use std::ops::Range;
 
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator as _;
-use postgres_protocol::message::backend::{ErrorFields, Message};
+use postgres_protocol::message::backend::{ErrorFields, Message as Reply};
+use tumult_base::message::{Meaning, Message, Session};
 
+use crate::sql::{Dialect, Statement};
 use crate::tls::Tls;
-use crate::{Protocol, Rest, Side, brief, number, sql, text};
+use crate::{Protocol, Rest, Side, number, text};
 
 /// The numbers that follow the length of a client's first message. A start-up message has the major version in its upper
 /// half.
@@ -24,8 +26,21 @@ enum Postgres {
     Starting,
     AskedForTls,
     Encrypted(Tls),
-    /// The SQL of the prepared statements, by their names.
-    Session(BTreeMap<String, String>),
+    Session(Calls),
+}
+
+/// A call consists of the messages that one `ReadyForQuery` answers. The first one is the login.
+#[derive(Default)]
+struct Calls {
+    /// The prepared statements, by their names.
+    statements: BTreeMap<Vec<u8>, Statement>,
+    /// The number of the client's latest call, and whether that still waits for a `Sync`.
+    latest: usize,
+    is_open: bool,
+    /// Whether it is a single `Query`.
+    is_simple: bool,
+    /// Number of calls that the server has finished.
+    finished: usize,
 }
 
 pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
@@ -33,19 +48,20 @@ pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
 }
 
 impl Protocol for Postgres {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         let (stage, message) = match (&mut *self, side) {
             (Self::Encrypted(tls), _) => return tls.next(side, rest),
-            (Self::Session(statements), Side::Client) => return from_client(rest.bytes, statements),
-            (Self::Session(_) | Self::Starting, Side::Server) => return from_server(rest.bytes),
+            (Self::Session(calls), Side::Client) => return calls.request(rest.bytes),
+            (Self::Session(calls), Side::Server) => return calls.reply(rest.bytes),
+            (Self::Starting, Side::Server) => return from_server(rest.bytes),
             (Self::Starting, Side::Client) => match first_message(rest.bytes)? {
-                message @ (REQUEST_LEN, _) => (Self::AskedForTls, message),
-                message => (Self::Session(BTreeMap::new()), message),
+                message if message.bytes.len() == REQUEST_LEN => (Self::AskedForTls, message),
+                message => (Self::Session(Calls::default()), Message { call: Some(0), ..message }),
             },
             (Self::AskedForTls, Side::Client) => return None,
             (Self::AskedForTls, Side::Server) => match rest.bytes[0] {
-                b'S' => (Self::Encrypted(Tls::default()), (1, "accepts TLS".into())),
-                _ => (Self::Starting, (1, "refuses TLS".into())),
+                b'S' => (Self::Encrypted(Tls::default()), Message::new(1, "accepts TLS", Meaning::Setup)),
+                _ => (Self::Starting, Message::new(1, "refuses TLS", Meaning::Setup)),
             },
         };
         *self = stage;
@@ -54,7 +70,7 @@ impl Protocol for Postgres {
 }
 
 /// Returns the message with which a client asks for TLS, begins a session or cancels a query.
-fn first_message(bytes: &[u8]) -> Option<(usize, String)> {
+fn first_message(bytes: &[u8]) -> Option<Message> {
     let (len, code) = (number(bytes, 0, 4).filter(|len| *len <= START_LEN_MAX)?, number(bytes, 4, 4)?);
     let parameters: Vec<&[u8]> = bytes.get(8..len)?.split(|byte| *byte == 0).collect();
     let value = |name: &str| {
@@ -63,13 +79,13 @@ fn first_message(bytes: &[u8]) -> Option<(usize, String)> {
     };
     let first = match code {
         SSL_REQUEST => "SSLRequest".to_owned(),
-        CANCEL_REQUEST => "CancelRequest".to_owned(),
+        CANCEL_REQUEST => return Some(Message::new(len, "CancelRequest", Meaning::Other)),
         _ if code >> 16 == MAJOR_VERSION => {
             format!("Startup{}{}", value("user")?, value("database").unwrap_or_default())
         }
         _ => return None,
     };
-    Some((len, first))
+    Some(Message::new(len, first, Meaning::Setup))
 }
 
 /// Returns the first message, if it is complete: its type, its length and its body.
@@ -77,37 +93,67 @@ fn complete(bytes: &[u8]) -> Option<&[u8]> {
     bytes.get(..=number(bytes, 1, 4).filter(|len| *len >= 4)?)
 }
 
-fn from_client(bytes: &[u8], statements: &mut BTreeMap<String, String>) -> Option<(usize, String)> {
-    let message = complete(bytes)?;
-    let string = |n: usize| sql(message[5..].split(|byte| *byte == 0).nth(n).unwrap_or_default());
-    let words = match message[0] {
-        b'Q' => format!("Query {}", string(0)),
-        b'P' => {
-            statements.insert(string(0), brief(&string(1)));
-            format!("Parse {}", [string(0), string(1)].join(" ").trim_start())
+impl Calls {
+    fn request(&mut self, bytes: &[u8]) -> Option<Message> {
+        let message = complete(bytes)?;
+        let (words, meaning) = self.describe(message[0], &message[5..])?;
+        match message[0] {
+            b'p' => {}
+            // The server ignores the `Sync` before the data of a copy, and waits for another.
+            b'c' | b'd' | b'f' => self.is_open = !self.is_simple,
+            kind => {
+                self.latest += usize::from(!self.is_open);
+                (self.is_open, self.is_simple) = (!b"QSF".contains(&kind), kind == b'Q');
+            }
         }
-        b'B' => {
-            let (name, values) = (string(1), parameters(&message[5..])?);
-            let values = if values.is_empty() { String::new() } else { format!(" with {}", values.join(" | ")) };
-            format!("Bind {}{values}", statements.get(&name).unwrap_or(&name))
-        }
-        other => match other {
-            b'C' => "Close",
-            b'D' => "Describe",
-            b'E' => "Execute",
-            b'F' => "FunctionCall",
-            b'H' => "Flush",
-            b'S' => "Sync",
-            b'X' => "Terminate",
-            b'c' => "CopyDone",
-            b'd' => "CopyData",
-            b'f' => "CopyFail",
-            b'p' => "Password",
+        Some(Message {
+            call: Some(self.latest),
+            ends_call: !self.is_open,
+            ..Message::new(message.len(), words, meaning)
+        })
+    }
+
+    fn describe(&mut self, kind: u8, body: &[u8]) -> Option<(String, Meaning)> {
+        let string = |n: usize| body.split(|byte| *byte == 0).nth(n).unwrap_or_default();
+        let statement = |n: usize| Statement::new(string(n), Dialect::Postgres);
+        Some(match kind {
+            b'Q' => {
+                let query = statement(0);
+                (format!("Query {}", query.line), query.with(vec![]))
+            }
+            b'P' => {
+                let prepared = statement(1);
+                let words = format!("{} {}", text(string(0)), prepared.line);
+                self.statements.insert(string(0).into(), prepared);
+                (format!("Parse {}", words.trim_start()), Meaning::Preparation)
+            }
+            b'B' => {
+                // If SQL has prepared the statement, its name stands for it.
+                let prepared = self.statements.entry(string(1).into()).or_insert_with(|| statement(1));
+                let values = parameters(body)?;
+                (format!("Bind {}", prepared.describe(&values)), prepared.with(values))
+            }
+            b'C' => ("Close".into(), Meaning::Setup),
+            b'D' => ("Describe".into(), Meaning::Description),
+            b'E' => ("Execute".into(), Meaning::Other),
+            b'F' => ("FunctionCall".into(), Meaning::Other),
+            b'H' => ("Flush".into(), Meaning::Setup),
+            b'S' => ("Sync".into(), Meaning::Setup),
+            b'X' => ("Terminate".into(), Meaning::Goodbye),
+            b'c' => ("CopyDone".into(), Meaning::Other),
+            b'd' => ("CopyData".into(), Meaning::Other),
+            b'f' => ("CopyFail".into(), Meaning::Other),
+            b'p' => ("Password".into(), Meaning::Setup),
             _ => return None,
-        }
-        .to_owned(),
-    };
-    Some((message.len(), words))
+        })
+    }
+
+    fn reply(&mut self, bytes: &[u8]) -> Option<Message> {
+        let message = from_server(bytes)?;
+        let call = (message.meaning != Meaning::Push).then_some(self.finished);
+        self.finished += usize::from(message.session.is_some());
+        Some(Message { call, ..message })
+    }
 }
 
 /// Returns the values in the body of a `Bind`, which follow two names and a list of formats.
@@ -139,28 +185,35 @@ fn value(bytes: &[u8]) -> String {
     }
 }
 
-fn from_server(bytes: &[u8]) -> Option<(usize, String)> {
+fn from_server(bytes: &[u8]) -> Option<Message> {
     let message = complete(bytes)?;
-    let words = match Message::parse(&mut BytesMut::from(message)) {
-        Ok(Some(Message::CommandComplete(body))) => format!("CommandComplete {}", text(body.tag().ok()?.as_bytes())),
-        Ok(Some(Message::ErrorResponse(body))) => format!("ErrorResponse {}", fields(body.fields())?),
-        Ok(Some(Message::NoticeResponse(body))) => format!("NoticeResponse {}", fields(body.fields())?),
-        Ok(Some(Message::DataRow(body))) => {
+    let reply = Reply::parse(&mut BytesMut::from(message)).ok().flatten();
+    let session = match message {
+        [b'Z', .., b'T'] => Some(Session::InTransaction),
+        [b'Z', .., b'E'] => Some(Session::InFailedTransaction),
+        [b'Z', ..] => Some(Session::Idle),
+        _ => None,
+    };
+    let words = match &reply {
+        Some(Reply::CommandComplete(body)) => format!("CommandComplete {}", text(body.tag().ok()?.as_bytes())),
+        Some(Reply::ErrorResponse(body)) => format!("ErrorResponse {}", fields(body.fields())?),
+        Some(Reply::NoticeResponse(body)) => format!("NoticeResponse {}", fields(body.fields())?),
+        Some(Reply::DataRow(body)) => {
             let column =
                 |at: Option<Range<usize>>| Ok(at.map_or_else(|| "NULL".into(), |at| value(&body.buffer()[at])));
             let values: Vec<String> = body.ranges().map(column).collect().ok()?;
             format!("DataRow {}", values.join(" | "))
         }
-        Ok(Some(Message::NotificationResponse(body))) => {
+        Some(Reply::NotificationResponse(body)) => {
             let [channel, payload] = [body.channel().ok()?, body.message().ok()?].map(|it| text(it.as_bytes()));
             format!("push NotificationResponse {channel} {payload}").trim_end().to_owned()
         }
-        Ok(Some(Message::ReadyForQuery(body))) => match body.status() {
+        Some(Reply::ReadyForQuery(body)) => match body.status() {
             b'T' => "ReadyForQuery, in a transaction".to_owned(),
             b'E' => "ReadyForQuery, in a failed transaction".to_owned(),
             _ => "ReadyForQuery".to_owned(),
         },
-        Ok(Some(Message::AuthenticationOk)) => "AuthenticationOk".to_owned(),
+        Some(Reply::AuthenticationOk) => "AuthenticationOk".to_owned(),
         // The parser rejects some of these, such as the start of replication.
         _ => match message[0] {
             b'1' => "ParseComplete",
@@ -184,7 +237,27 @@ fn from_server(bytes: &[u8]) -> Option<(usize, String)> {
         }
         .to_owned(),
     };
-    Some((message.len(), words))
+    let meaning = reply.as_ref().and_then(meaning).unwrap_or_default();
+    Some(Message { session, ..Message::new(message.len(), words, meaning) })
+}
+
+fn meaning(reply: &Reply) -> Option<Meaning> {
+    const ACTIVE_TRANSACTION: &[u8] = b"25001";
+    match reply {
+        Reply::CommandComplete(body) => match body.tag().ok()?.split(' ').collect::<Vec<_>>()[..] {
+            ["INSERT" | "UPDATE" | "DELETE" | "MERGE", .., rows] => rows.parse().ok().map(Meaning::Written),
+            _ => None,
+        },
+        Reply::NoticeResponse(body) => {
+            let code = body.fields().find(|field| Ok(field.type_() == b'C')).ok()??;
+            (code.value_bytes() == ACTIVE_TRANSACTION).then_some(Meaning::NestedTransaction)
+        }
+        Reply::ErrorResponse(_) => Some(Meaning::Error),
+        Reply::DataRow(_) => Some(Meaning::Row),
+        Reply::NotificationResponse(_) => Some(Meaning::Push),
+        Reply::ReadyForQuery(_) => Some(Meaning::Ready),
+        _ => None,
+    }
 }
 
 /// Returns the code and the message of an error or a notice.
@@ -245,6 +318,21 @@ mod tests {
                 "ReadyForQuery, in a failed transaction",
             ]
         );
+    }
+
+    #[test]
+    fn calls_end_where_the_server_becomes_ready() {
+        let calls = |kinds: &str| {
+            let mut client = BytesMut::new();
+            frontend::startup_message([("user", "ann")], &mut client).unwrap();
+            client.extend(kinds.bytes().flat_map(|kind| message(kind, &[0; 8])));
+            let ready = message(b'Z', b"I");
+            let server = [ready.clone(), message(b'A', &[0; 6]), ready.clone(), ready];
+            crate::calls(&client, &server.concat())
+        };
+        assert_eq!(calls("pBEHBESQ"), ["001111112", "0-12"]);
+        assert_eq!(calls("QdcS")[0], "01112");
+        assert_eq!(calls("BESdcSQ")[0], "01111112");
     }
 
     #[test]

@@ -1,10 +1,13 @@
 //! The commands and replies of Redis, in RESP2 and RESP3.
 
-use redis_protocol::resp2::types::OwnedFrame as Frame2;
+use std::collections::VecDeque;
+
+use redis_protocol::resp2::types::{OwnedFrame as Frame2, Resp2Frame as _};
 use redis_protocol::resp3::types::{OwnedFrame as Frame3, Resp3Frame as _};
 use redis_protocol::{resp2, resp3};
+use tumult_base::message::{Meaning, Message, Session, Verb};
 
-use crate::{Protocol, Rest, Side, text};
+use crate::{Protocol, Rest, Side, operation, text};
 
 /// Number of the elements of a list that are shown.
 const SHOWN: usize = 64;
@@ -15,6 +18,23 @@ const AGGREGATES_MAX: usize = 100;
 struct Redis {
     /// For each side, the progress within its unfinished message.
     scans: [Scan; 2],
+    /// Number of commands that have their replies.
+    answered: usize,
+    /// The name of each other command, and the number of replies that it lacks.
+    unanswered: VecDeque<(String, usize)>,
+    session: Session,
+    /// Whether the client has subscriptions. In RESP2, their messages are ordinary lists.
+    is_subscribed: bool,
+}
+
+/// A complete message.
+enum Value {
+    /// A primary keeps the connection to a new replica alive with these.
+    EmptyLine,
+    /// It has too many lists to be parsed.
+    Huge,
+    Resp2(Frame2),
+    Resp3(Frame3),
 }
 
 /// The part of a value that is already measured, so that a long list is not read again for each of its segments.
@@ -35,34 +55,127 @@ pub(crate) fn recognize([client, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol
 }
 
 impl Protocol for Redis {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         let scan = &mut self.scans[side as usize];
-        let message = message(rest.bytes, side == Side::Client, scan)?;
+        let (len, value) = message(rest.bytes, side == Side::Client, scan)?;
         *scan = Scan::default();
+        let words = match &value {
+            Value::EmptyLine => return Some(Message::new(len, "an empty line", Meaning::Other)),
+            Value::Resp2(Frame2::Array(words)) if side == Side::Client => return Some(self.request(len, words)),
+            Value::Huge => format!("[{len} bytes]"),
+            Value::Resp2(frame) => value2(frame),
+            Value::Resp3(frame) => value3(frame),
+        };
+        let message = Message::new(len, words, value.meaning());
+        let message = if side == Side::Server { self.reply(message, &value) } else { message };
+        self.is_subscribed = value.subscriptions().map_or(self.is_subscribed, |count| count > 0);
         Some(message)
     }
 }
 
-fn message(bytes: &[u8], is_client: bool, scan: &mut Scan) -> Option<(usize, String)> {
+impl Redis {
+    fn request(&mut self, len: usize, words: &[Frame2]) -> Message {
+        let parts: Vec<String> = words.iter().map(|word| text(word.as_bytes().unwrap_or_default())).collect();
+        let [name, first] = [0, 1].map(|n| parts.get(n).cloned().unwrap_or_default());
+        let name = name.to_ascii_uppercase();
+        let source = words.get(1).and_then(Frame2::as_bytes).unwrap_or_default();
+        let meaning = match &*name {
+            "REPLCONF" if first.eq_ignore_ascii_case("ACK") => {
+                return Message::new(len, command(words), Meaning::Other);
+            }
+            "AUTH" | "HELLO" | "CLIENT" => Meaning::Setup,
+            "QUIT" => Meaning::Goodbye,
+            "MULTI" => operation(&name, "", parts, Verb::Begin(None)),
+            "EXEC" => operation(&name, "", parts, Verb::Commit),
+            // A client may send a script once, and later only its hash.
+            "EVAL" => script(&sha1_smol::Sha1::from(source).digest().to_string(), &parts),
+            "EVALSHA" => script(&first.to_ascii_lowercase(), &parts),
+            _ => operation(&name, &first, parts, Verb::Other),
+        };
+        let call = Some(self.answered + self.unanswered.len());
+        // The server confirms each channel.
+        let replies = if name.ends_with("SUBSCRIBE") { words.len().max(2) - 1 } else { 1 };
+        self.unanswered.push_back((name, replies));
+        Message { call, ..Message::new(len, command(words), meaning) }
+    }
+
+    /// Gives a message of the server the call that it answers, if there is one.
+    fn reply(&mut self, mut message: Message, value: &Value) -> Message {
+        let Some((name, missing)) = self.unanswered.front_mut() else { return message };
+        let (event, is_error) = (value.first_element(), message.meaning == Meaning::Error);
+        if name.ends_with("SUBSCRIBE") && event.eq_ignore_ascii_case(name.as_bytes()) {
+            message.meaning = Meaning::Other;
+        } else if message.meaning == Meaning::Push || self.is_subscribed && !matches!(event, b"" | b"pong") {
+            return message;
+        }
+        self.session = match &**name {
+            "MULTI" if !is_error => Session::InTransaction,
+            "EXEC" | "DISCARD" | "RESET" => Session::Idle,
+            _ => self.session,
+        };
+        (message.call, message.session) = (Some(self.answered), Some(self.session));
+        *missing -= 1;
+        if *missing == 0 || is_error {
+            self.unanswered.pop_front();
+            self.answered += 1;
+        }
+        message
+    }
+}
+
+impl Value {
+    const fn meaning(&self) -> Meaning {
+        match self {
+            Self::Resp2(Frame2::Error(_)) | Self::Resp3(Frame3::BlobError { .. }) => Meaning::Error,
+            Self::Resp2(Frame2::Integer(number)) => Meaning::Integer(*number),
+            Self::Resp3(Frame3::Push { .. }) => Meaning::Push,
+            _ => Meaning::Other,
+        }
+    }
+
+    /// Returns the string with which a list begins. It names the event of a subscription.
+    fn first_element(&self) -> &[u8] {
+        let first = match self {
+            Self::Resp2(Frame2::Array(values)) => values.first().and_then(Frame2::as_bytes),
+            Self::Resp3(Frame3::Push { data, .. }) => data.first().and_then(Frame3::as_bytes),
+            _ => None,
+        };
+        first.unwrap_or_default()
+    }
+
+    /// Returns the number of remaining subscriptions, if this is a confirmation in RESP2.
+    fn subscriptions(&self) -> Option<i64> {
+        let Self::Resp2(Frame2::Array(values)) = self else { return None };
+        let [_, _, Frame2::Integer(count)] = values[..] else { return None };
+        self.first_element().ends_with(b"subscribe").then_some(count)
+    }
+}
+
+/// Returns the meaning of a command that runs the script with this `hash`.
+fn script(hash: &str, command: &[String]) -> Meaning {
+    let parts = [hash.to_owned()].into_iter().chain(command.iter().skip(2).cloned());
+    operation(hash, "", parts.collect(), Verb::Other)
+}
+
+/// Returns the length and the value of the first message.
+fn message(bytes: &[u8], is_client: bool, scan: &mut Scan) -> Option<(usize, Value)> {
     match *bytes.first()? {
-        // A primary keeps the connection to a new replica alive with these.
-        b'\n' => Some((1, "an empty line".to_owned())),
+        b'\n' => Some((1, Value::EmptyLine)),
         first if is_client && first.is_ascii_alphabetic() => {
             let line = first_line(bytes)?;
             let words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
-            Some((line.len(), command(&words.map(|word| Frame2::BulkString(word.into())).collect::<Vec<_>>())))
+            Some((line.len(), Value::Resp2(Frame2::Array(words.map(|word| Frame2::BulkString(word.into())).collect()))))
         }
         first if is_client && first != b'*' || first.is_ascii_alphabetic() => None,
         _ => {
             let (len, aggregates) = measure(bytes, scan)?;
             let value = bytes.get(..len)?;
             if aggregates > AGGREGATES_MAX {
-                return Some((len, format!("[{len} bytes]")));
+                return Some((len, Value::Huge));
             }
             match resp2::decode::decode(value) {
-                Ok(Some((Frame2::Array(words), _))) if is_client => Some((len, command(&words))),
-                Ok(frame) => Some((len, value2(&frame?.0))),
-                Err(_) => Some((len, value3(&resp3::decode::complete::decode(value).ok()??.0))),
+                Ok(frame) => Some((len, Value::Resp2(frame?.0))),
+                Err(_) => Some((len, Value::Resp3(resp3::decode::complete::decode(value).ok()??.0))),
             }
         }
     }
@@ -156,6 +269,17 @@ mod tests {
     }
 
     #[test]
+    fn replies_find_their_commands_between_the_messages_of_subscriptions() {
+        let client = b"GET a\r\nSUBSCRIBE a b\r\nPING\r\n";
+        for mark in ['*', '>'] {
+            let event = |name: &str| format!("{mark}3\r\n${}\r\n{name}\r\n$1\r\na\r\n:1\r\n", name.len());
+            let server = ["$-1\r\n", &event("subscribe"), &event("subscribe"), &event("message"), "+PONG\r\n"];
+            assert_eq!(crate::calls(client, server.concat().as_bytes()), ["012", "011-2"]);
+        }
+        assert_eq!(crate::calls(b"LRANGE a 0 1\r\n", b"*1\r\n$7\r\nmessage\r\n"), ["0", "0"]);
+    }
+
+    #[test]
     fn password_is_left_out() {
         assert_eq!(words(b"*2\r\n$4\r\nauth\r\n$1\r\nx\r\n", b"")[0], ["auth"]);
         assert_eq!(words(b"AUTH x\r\n", b"+OK\r\n")[0], ["AUTH"]);
@@ -164,6 +288,6 @@ mod tests {
     #[test]
     fn deeply_nested_value_is_only_measured() {
         let nested = [&b"+OK\r\n"[..], &b"*1\r\n".repeat(100_000), b":1\r\n"].concat();
-        assert_eq!(crate::describe([b"PING\r\n", &nested])[1][1].1, "[400004 bytes]");
+        assert_eq!(crate::describe([b"PING\r\n", &nested])[1][1].text, "[400004 bytes]");
     }
 }

@@ -1,5 +1,7 @@
 //! The records of TLS, by their kind. Nothing is decrypted.
 
+use tumult_base::message::{Meaning, Message};
+
 use crate::{Protocol, Rest, Side, number};
 
 const HEADER_LEN: usize = 5;
@@ -22,7 +24,7 @@ pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
 }
 
 impl Protocol for Tls {
-    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<Message> {
         let (bytes, lacks_type) = (rest.bytes, &mut self.lacks_type[side as usize]);
         let len = number(bytes, 3, 2).filter(|_| bytes[1] == MAJOR_VERSION)?;
         let body = &bytes[HEADER_LEN..bytes.len().min(rest.whole(HEADER_LEN + len)?)];
@@ -42,7 +44,7 @@ impl Protocol for Tls {
             (APPLICATION_DATA, _) => format!("encrypted data, {len} bytes"),
             _ => return None,
         };
-        Some((HEADER_LEN + len, format!("TLS {kind}")))
+        Some(Message::new(HEADER_LEN + len, format!("TLS {kind}"), Meaning::Encrypted))
     }
 }
 

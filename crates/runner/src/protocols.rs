@@ -59,18 +59,16 @@ pub(crate) fn connections(recording: &Recording) -> BTreeMap<u64, Connection> {
 
 /// Describes the messages that have these bytes of their stream; `None` if there are none.
 fn describe(bytes: &Range<usize>, messages: &Messages) -> Option<String> {
-    let from = messages.partition_point(|(place, _)| place.end <= bytes.start);
-    let within = &messages[from..messages.partition_point(|(place, _)| place.start < bytes.end)];
+    let from = messages.partition_point(|message| message.bytes.end <= bytes.start);
+    let within = &messages[from..messages.partition_point(|message| message.bytes.start < bytes.end)];
     let mut parts: Vec<String> = vec![];
     let mut left = within.len();
-    for equal in
-        within.chunk_by(|(first, a), (second, b)| a == b && first.start >= bytes.start && second.end <= bytes.end)
-    {
+    for equal in within.chunk_by(|a, b| a.text == b.text && a.bytes.start >= bytes.start && b.bytes.end <= bytes.end) {
         if parts.iter().map(String::len).sum::<usize>() >= TEXT_MAX {
             parts.push(format!("… {left} more"));
             break;
         }
-        let (place, text) = (&equal[0].0, shortened(&equal[0].1, MESSAGE_MAX));
+        let (place, text) = (&equal[0].bytes, shortened(&equal[0].text, MESSAGE_MAX));
         parts.push(match (place.start < bytes.start, place.end > bytes.end, equal.len()) {
             (false, false, 1) => text,
             (false, false, count) => format!("{count} × {text}"),
@@ -80,19 +78,24 @@ fn describe(bytes: &Range<usize>, messages: &Messages) -> Option<String> {
         });
         left -= equal.len();
     }
-    let unknown = bytes.end.saturating_sub(within.last()?.0.end);
+    let unknown = bytes.end.saturating_sub(within.last()?.bytes.end);
     parts.extend((unknown > 0).then(|| format!("{unknown} more bytes")));
     Some(parts.join("; "))
 }
 
 #[cfg(test)]
 mod tests {
+    use tumult_base::message::Message;
+
     use super::*;
 
     #[test]
     fn segment_is_described_by_the_messages_that_it_overlaps() {
-        let messages: Messages =
-            ["A", "B", "B", "C"].iter().enumerate().map(|(n, m)| (10 * n..10 * n + 10, (*m).into())).collect();
+        let messages: Messages = ["A", "B", "B", "C"]
+            .iter()
+            .enumerate()
+            .map(|(n, m)| Message { bytes: 10 * n..10 * n + 10, text: (*m).into(), ..Message::default() })
+            .collect();
         let text = |bytes| describe(&bytes, &messages);
         assert_eq!(text(0..10).unwrap(), "A");
         assert_eq!(text(5..35).unwrap(), "A (rest); 2 × B; C (start)");

@@ -10,6 +10,7 @@
 mod experiment_file;
 mod ordinary;
 mod programs;
+mod retries;
 
 use std::ffi::OsString;
 use std::io::Write as _;

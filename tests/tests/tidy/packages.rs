@@ -5,8 +5,8 @@ use super::table::layer_of;
 
 /// The layers of the library, from bottom to top.
 pub(crate) const LIBRARY: &[&[&str]] = &[
-    &["tumult-base", "tumult-macros", "tumult-check", "tumult-protocols"],
-    &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks"],
+    &["tumult-base", "tumult-macros", "tumult-check"],
+    &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks", "tumult-protocols"],
     &["tumult-runtime"],
     &["tumult-linux"],
     &["tumult-executables"],

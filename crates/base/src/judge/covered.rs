@@ -11,7 +11,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
     let subjects = |obligation| ledger.counts(obligation).map(|(subject, _)| subject.to_owned()).collect();
     let faults = ledger.counts(Obligation::Effects).map(|(kind, count)| format!("{count} {kind}")).collect();
     let (checks, operations) = (total(Obligation::Check), total(Obligation::Operation));
-    let under_faults = total(Obligation::OperationsUnderFaults);
+    let (under_faults, retries) = (total(Obligation::OperationsUnderFaults), total(Obligation::Retry));
     let of_operations = ledger.entries.iter().filter(|entry| entry.obligation == Obligation::Operation);
     let failed = of_operations.fold(0, |sum: u64, entry| sum.saturating_add(entry.missed));
     let first_line = |problem: &Problem| problem.text.lines().next().unwrap_or_default().to_owned();
@@ -19,6 +19,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         Some(counted(total(Obligation::Run), "run")),
         list("faults that took effect", faults).or_else(|| Some("no fault took effect".into())),
         (checks > 0).then(|| counted(checks, "check")),
+        (retries > 0).then(|| counted(retries, "retried write") + " checked"),
         (operations > 0).then(|| {
             format!(
                 "{} succeeded, {under_faults} during faults, and {failed} did not",

@@ -135,6 +135,8 @@ obligations! {
     Command => EveryRun(Warning), Some("script-errors");
     /// A plain test gives up waiting for a very late reply.
     Timeout => EveryRun(Warning), Some("missing-timeouts");
+    /// The server can tell whether a retry has repeated a write.
+    Retry => EveryRun(Warning), Some("unchecked-retries");
 
     /// The faults of one kind that took effect.
     Effects => Counted, None;

@@ -1,11 +1,12 @@
 //! [`Decoder`]: describes a connection with `tumult-protocols`, if the program contains that crate.
 
 use std::fmt;
-use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The messages of one direction of a connection, in order: the place of each in the stream, and its description.
-pub type Messages = Vec<(Range<usize>, String)>;
+use tumult_base::message::Message;
+
+/// The messages of one direction of a connection, in order.
+pub type Messages = Vec<Message>;
 /// The implementation of [`Decoder::add`].
 type Decode = Box<dyn FnMut([&[u8]; 2], bool) -> Option<[Messages; 2]>>;
 

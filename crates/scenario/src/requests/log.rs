@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Decoder, Messages};
+use super::{Decoder, Pairing};
+use tumult_base::message::{Meaning, Message, Operation, Session};
 use tumult_base::{Time, shortened};
 use tumult_kernel::net::tcp::{StreamId, Write};
 
@@ -16,28 +17,30 @@ const ROWS_MAX: usize = 16;
 /// Maximum number of characters of a write in an unknown protocol.
 const TEXT_MAX: usize = 1024;
 
-/// A request with its reply. Both only grow, so a pattern that has matched it keeps doing so.
+/// The messages that a client sends at once, with their replies. Both only grow, so a pattern that has matched it keeps doing so.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Exchange {
     /// The number of the process that has opened the connection.
     pub sender: u32,
     /// The number of its peer.
     pub receiver: u32,
+    /// Its connection.
+    pub connection: StreamId,
     /// The index of the request before it on its connection.
     pub previous: Option<usize>,
     /// The time of its first write.
     pub sent: Time,
     /// The position, among all writes of the run, of the one that completes its first message.
     pub position: u64,
-    /// Its messages in words; none if they are binary data.
-    pub request: Vec<String>,
+    /// Its messages; none if they are binary data.
+    pub request: Vec<Message>,
     /// Whether a decoder knows its protocol.
     pub is_decoded: bool,
     /// Whether it is a request of HTTP/1.1.
     pub is_http: bool,
     /// Number of its bytes.
     pub len: usize,
-    /// Everything that the receiver has sent before the next request, except for notifications.
+    /// The messages that [answer](Pairing) these.
     pub reply: Option<Reply>,
 }
 
@@ -50,38 +53,46 @@ pub struct Reply {
     pub position: u64,
     /// Number of its writes.
     pub writes: usize,
-    /// Its messages in words.
-    pub parts: Vec<String>,
+    /// The time of its last write.
+    pub ended: Time,
+    /// Its messages.
+    pub parts: Vec<Message>,
 }
 
 impl Exchange {
     fn begun_by(write: &Write) -> Self {
         let [sender, receiver] = [write.from, write.to].map(|it| it.index() as u32);
         let is_http = first_line(&write.bytes).ends_with(b" HTTP/1.1\r");
-        Self { sender, receiver, sent: write.at, is_http, ..Self::default() }
+        Self { sender, receiver, connection: write.client, sent: write.at, is_http, ..Self::default() }
     }
 
     /// Returns the messages of the reply.
-    pub fn reply_parts(&self) -> &[String] {
+    pub fn reply_parts(&self) -> &[Message] {
         self.reply.as_ref().map_or(&[], |it| &it.parts)
     }
 
     /// Returns the earlier requests of its connection among `all`, the latest first.
-    pub fn earlier<'a>(&self, all: &'a [Self]) -> impl Iterator<Item = &'a Self> + use<'a> {
+    pub fn earlier<'a>(&self, all: &'a [Self]) -> impl Iterator<Item = &'a Self> + Clone + use<'a> {
         std::iter::successors(self.previous, |index| all[*index].previous).map(|index| &all[index])
+    }
+
+    /// Returns the operations of the request.
+    pub fn operations(&self) -> impl Iterator<Item = &Operation> {
+        self.request.iter().filter_map(Message::operation)
     }
 
     /// Returns whether Postgres says that the session is in a transaction afterwards.
     pub fn leaves_transaction_open(&self) -> bool {
-        self.reply_parts().last().is_some_and(|it| it.starts_with("ReadyForQuery, in"))
+        self.reply_parts().last().is_some_and(|it| it.meaning == Meaning::Ready && it.session != Some(Session::Idle))
     }
 }
 
 #[derive(Debug, Default)]
 struct Connection {
     decoder: Decoder,
-    /// The index of its latest request.
-    latest: Option<usize>,
+    pairing: Pairing,
+    /// Whether it has begun a request of HTTP/1.1.
+    is_http: bool,
     /// A request whose first message is not complete yet.
     begun: Option<Exchange>,
 }
@@ -90,19 +101,17 @@ struct Connection {
 #[derive(Debug, Default)]
 pub(crate) struct Log {
     pub(crate) exchanges: Vec<Exchange>,
-    /// The connection of each.
-    pub(crate) streams: Vec<StreamId>,
     connections: BTreeMap<StreamId, Connection>,
     /// Number of all writes, and so the position of the next one.
     pub(crate) writes: u64,
 }
 
 impl Log {
-    /// Adds a write, and returns the index of the exchange that it has changed.
-    pub(crate) fn add(&mut self, write: &Write) -> Option<usize> {
+    /// Adds a write, and returns the indexes of the exchanges that it has changed.
+    pub(crate) fn add(&mut self, write: &Write) -> Vec<usize> {
         let mut connection = self.connections.remove(&write.client).unwrap_or_default();
         let changed = if write.is_from_client {
-            self.add_to_request(&mut connection, write)
+            Vec::from_iter(self.add_to_request(&mut connection, write))
         } else {
             self.add_to_reply(&mut connection, write)
         };
@@ -112,10 +121,12 @@ impl Log {
     }
 
     fn add_to_request(&mut self, connection: &mut Connection, write: &Write) -> Option<usize> {
-        let decoded = connection.decoder.add([&write.bytes, &[]], false).map(|[messages, _]| texts(messages));
+        let decoded = connection.decoder.add([&write.bytes, &[]], false).map(|[messages, _]| messages);
         let mut new = connection.begun.take().unwrap_or_else(|| Exchange::begun_by(write));
         new.len += write.bytes.len();
-        let latest = connection.latest.map(|index| &mut self.exchanges[index]);
+        connection.is_http |= new.is_http;
+        let previous = connection.pairing.latest();
+        let latest = previous.map(|index| &mut self.exchanges[index]);
         // Bytes that stay without a description count as binary data, as after an upgrade to another protocol.
         let is_binary = write.at > new.sent + BURST || latest.as_ref().is_some_and(|it| it.request.is_empty());
         if decoded.as_ref().is_some_and(Vec::is_empty) && !is_binary {
@@ -124,35 +135,64 @@ impl Log {
         }
         new.is_decoded = decoded.is_some();
         let request = decoded.unwrap_or_else(|| Vec::from_iter(as_text(&write.bytes)));
-        if let Some(latest) = latest.filter(|it| it.reply.is_none() && write.at <= it.sent + BURST) {
-            latest.request.extend(request);
-            latest.len += new.len;
+        let is_in_burst = latest.is_some_and(|it| it.reply.is_none() && write.at <= it.sent + BURST);
+        let index = previous.filter(|_| is_in_burst).unwrap_or(self.exchanges.len());
+        if is_in_burst {
+            self.exchanges[index].len += new.len;
         } else {
-            let previous = connection.latest.replace(self.exchanges.len());
-            self.exchanges.push(Exchange { previous, request, position: self.writes, ..new });
-            self.streams.push(write.client);
+            self.exchanges.push(Exchange { previous, position: self.writes, ..new });
         }
-        connection.latest
+        connection.extend(index, &mut self.exchanges[index], request);
+        Some(index)
     }
 
-    fn add_to_reply(&mut self, connection: &mut Connection, write: &Write) -> Option<usize> {
-        let decoded = connection.decoder.add([&[], &write.bytes], false);
-        let mut parts = decoded.map(|[_, messages]| texts(messages)).unwrap_or_default();
-        let exchange = &mut self.exchanges[connection.latest?];
-        let is_push = |part: &String| part.starts_with("push ");
-        if parts.is_empty() && exchange.reply.is_none() {
-            parts.extend(as_text(first_line(&write.bytes)));
-        } else if parts.iter().all(is_push) {
-            return None;
+    fn add_to_reply(&mut self, connection: &mut Connection, write: &Write) -> Vec<usize> {
+        let [requests, replies] = connection.decoder.add([&[], &write.bytes], false).unwrap_or_default();
+        let Some(latest) = connection.pairing.latest() else { return vec![] };
+        let exchange = &mut self.exchanges[latest];
+        // Some requests can be decoded only once the server has answered.
+        if !requests.is_empty() {
+            if !std::mem::replace(&mut exchange.is_decoded, true) {
+                exchange.request.clear();
+            }
+            connection.extend(latest, exchange, requests);
         }
-        let reply = exchange.reply.get_or_insert(Reply { sent: write.at, position: self.writes, ..Reply::default() });
-        reply.writes += 1;
-        for part in parts.into_iter().filter(|part| !is_push(part)) {
-            if reply.parts.len() < ROWS_MAX || !["DataRow ", "Row "].iter().any(|row| part.starts_with(row)) {
-                reply.parts.push(part);
+        let mut changed = BTreeMap::<usize, Vec<Message>>::new();
+        if replies.is_empty() && exchange.reply.is_none() {
+            changed.insert(latest, Vec::from_iter(as_text(first_line(&write.bytes))));
+        }
+        for message in replies {
+            if let Some(index) = connection.pairing.request_of(&message) {
+                changed.entry(index).or_default().push(message);
             }
         }
-        connection.latest
+        let indexes = changed.keys().copied().collect();
+        for (index, parts) in changed {
+            let first = Reply { sent: write.at, position: self.writes, ..Reply::default() };
+            self.exchanges[index].reply.get_or_insert(first).add(write.at, parts);
+        }
+        indexes
+    }
+}
+
+impl Connection {
+    /// Adds messages to the request with this `index`.
+    fn extend(&mut self, index: usize, exchange: &mut Exchange, messages: Vec<Message>) {
+        // A long upload is complete only in a later exchange than its first line.
+        exchange.is_http |= self.is_http && messages.iter().any(|message| message.call.is_some());
+        self.pairing.add(index, &messages);
+        exchange.request.extend(messages);
+    }
+}
+
+impl Reply {
+    fn add(&mut self, at: Time, parts: Vec<Message>) {
+        (self.writes, self.ended) = (self.writes + 1, at);
+        for part in parts {
+            if self.parts.len() < ROWS_MAX || part.meaning != Meaning::Row {
+                self.parts.push(part);
+            }
+        }
     }
 }
 
@@ -160,12 +200,9 @@ fn first_line(bytes: &[u8]) -> &[u8] {
     bytes.split(|byte| *byte == b'\n').next().unwrap_or_default()
 }
 
-fn texts(messages: Messages) -> Vec<String> {
-    messages.into_iter().map(|(_, text)| text).collect()
-}
-
 /// Returns bytes on one line, unless they are binary data.
-fn as_text(bytes: &[u8]) -> Option<String> {
+fn as_text(bytes: &[u8]) -> Option<Message> {
     let text = str::from_utf8(bytes).ok().filter(|it| it.chars().all(|c| c.is_whitespace() || !c.is_control()))?;
-    Some(shortened(text, TEXT_MAX).split_whitespace().collect::<Vec<_>>().join(" "))
+    let line = shortened(text, TEXT_MAX).split_whitespace().collect::<Vec<_>>().join(" ");
+    Some(Message::new(bytes.len(), line, Meaning::Other))
 }

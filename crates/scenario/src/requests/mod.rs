@@ -1,15 +1,17 @@
 //! The requests that processes send to each other over TCP, as they happen.
 //!
-//! `log` pairs the writes of the kernel's tap, as a `decoder` describes them. A `pattern` of their `words` is the condition
-//! of a fault, and `rejection` has the errors with which a fault can answer.
+//! `log` collects the writes of the kernel's tap as the messages of a `decoder`. `pairing` gives each reply its request, and
+//! `transactions` groups them. A `pattern` of their words is the condition of a fault, and `rejection` has the errors with
+//! which a fault can answer.
 //!
 //! *Must never* change a run by reading it.
 
 mod decoder;
 mod log;
+mod pairing;
 mod pattern;
 mod rejection;
-mod words;
+mod transactions;
 
 use std::ops::Range;
 
@@ -19,10 +21,13 @@ use crate::fault::Outcome;
 pub use decoder::{DECODERS, Decoder, Messages};
 pub(crate) use log::Log;
 pub use log::{Exchange, Reply};
-pub use pattern::{Pattern, is_preparation};
+pub use pairing::Pairing;
+pub use pattern::Pattern;
 pub use rejection::Rejection;
+pub use transactions::{Call, Transaction, transactions};
+use tumult_base::Time;
+use tumult_kernel::net::tcp::StreamId;
 use tumult_runtime::runtime::suspensions::Suspension;
-pub use words::{fixed_words, is_value, words};
 
 /// The places of a run at which a search of requests can put a fault.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -32,7 +37,7 @@ pub struct Listing {
     /// The positions of the writes after the start-up, or of those in the phase DURING of an experiment.
     pub period: Range<u64>,
     /// The end of that phase.
-    pub ends_at: Option<tumult_base::Time>,
+    pub ends_at: Option<Time>,
     /// Whether the period begins with the triggers of the test.
     pub begins_with_triggers: bool,
     /// The suspensions of cancellable futures in the period.
@@ -41,4 +46,21 @@ pub struct Listing {
     pub disturbed: Option<usize>,
     /// The outcome of that fault.
     pub fault: Option<Outcome>,
+    /// The result of the run's [`Inspection`], in a format of its test.
+    pub inspected: Option<String>,
+}
+
+/// Asks a run for the data of a server that has received only the beginning of a connection. The run ends there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inspection {
+    /// The last instant at which the run is unchanged.
+    pub from: Time,
+    /// The number of the server.
+    pub server: u32,
+    /// The connection.
+    pub connection: StreamId,
+    /// The number of its bytes that the server receives.
+    pub len: u64,
+    /// The time at which the data is read.
+    pub read_at: Time,
 }

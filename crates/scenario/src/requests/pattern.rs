@@ -1,6 +1,8 @@
 //! [`Pattern`]: the words by which a condition recognizes a request.
 
-use super::{Exchange, words};
+use super::Exchange;
+use tumult_base::message::{Meaning, Message};
+use tumult_base::words;
 
 /// Describes requests. Each text matches the messages that have its words in the same order, in any case.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,15 +34,11 @@ impl Pattern {
     }
 }
 
-/// Returns whether a message only prepares a statement.
-pub fn is_preparation(message: &str) -> bool {
-    matches!(message.split(' ').next(), Some("Parse" | "Prepare"))
-}
-
 /// Returns whether some `messages` have the words of a text. A statement counts when it is executed.
-pub(super) fn has_words<'a>(text: &str, messages: impl IntoIterator<Item = &'a String>) -> bool {
-    let counted = messages.into_iter().filter(|it| !is_preparation(it) || is_preparation(text));
-    let mut present = counted.flat_map(|message| words(message).map(|word| &message[word]));
+fn has_words<'a>(text: &str, messages: impl IntoIterator<Item = &'a Message>) -> bool {
+    let wants_preparation = matches!(text.split(' ').next(), Some("Parse" | "Prepare"));
+    let counted = messages.into_iter().filter(|it| it.meaning != Meaning::Preparation || wants_preparation);
+    let mut present = counted.flat_map(|message| words(&message.text).map(|word| &message.text[word]));
     words(text).all(|wanted| present.any(|word| word.eq_ignore_ascii_case(&text[wanted.clone()])))
 }
 
@@ -50,15 +48,16 @@ mod tests {
 
     #[test]
     fn words_match_in_their_order_and_only_as_a_whole() {
-        let matches =
-            |text| has_words(text, &["Bind UPDATE \"jobs\" SET committed = 10".to_owned(), "Sync".to_owned()]);
+        let messages =
+            ["Bind UPDATE \"jobs\" SET committed = 10", "Sync"].map(|it| Message::new(1, it, Meaning::Other));
+        let matches = |text| has_words(text, &messages);
         assert!(["", "update jobs", "UPDATE … = 10", "jobs sync"].into_iter().all(matches));
         assert!(!["jobs UPDATE", "COMMIT", "= 1", "jobs jobs"].into_iter().any(matches));
     }
 
     #[test]
     fn preparation_matches_only_by_its_name() {
-        let parse = ["Parse s1 COMMIT".to_owned()];
+        let parse = [Message::new(1, "Parse s1 COMMIT", Meaning::Preparation)];
         assert!(!has_words("COMMIT", &parse) && has_words("Parse COMMIT", &parse));
     }
 }

@@ -17,7 +17,9 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     let first_branch =
         branches.iter().flatten().map(|branch| branch.event).min().filter(|_| branches[0] != branches[1]);
     let events = first_branch.map_or(Some(u64::MAX), |event| event.checked_sub(1))?;
-    Some(Position { at: last_common_time(one, other), events })
+    let inspections = [one, other].into_iter().filter_map(|config| config.search.inspection);
+    let before = inspections.map(|inspection| inspection.from.as_nanos().checked_sub(1).map(Time::from_nanos));
+    Some(Position { at: before.fold(last_common_time(one, other), Option::min), events })
 }
 
 /// Returns the settings without those that only matter after the start-up, and without the branch.
@@ -34,7 +36,13 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
 
 /// Returns the options that influence the run before its last fault.
 fn options(config: &SimConfig) -> SearchOptions {
-    SearchOptions { snapshot: None, wants_fingerprint: false, request_at: None, ..config.search.clone() }
+    SearchOptions {
+        snapshot: None,
+        wants_fingerprint: false,
+        request_at: None,
+        inspection: None,
+        ..config.search.clone()
+    }
 }
 
 /// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.

@@ -75,6 +75,8 @@ pub struct SearchOptions {
     pub lists_requests: bool,
     /// A time before which the request that the last fault of the plan waits for is known not to come.
     pub request_at: Option<Time>,
+    /// The inspection before which the run pauses.
+    pub inspection: Option<crate::requests::Inspection>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

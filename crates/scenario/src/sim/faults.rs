@@ -33,6 +33,8 @@ pub(super) struct Faults {
     pub(super) injected: u32,
     pub(super) triggers: Triggers,
     pub(super) period: super::requests::Period,
+    /// The result of the inspection, if the run has had one.
+    pub(super) inspected: Option<String>,
     pub(super) profiles: Vec<(Profile, Duration)>,
     /// The faults that the system claims to tolerate.
     pub(super) budget: Option<Budget>,

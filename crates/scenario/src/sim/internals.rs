@@ -1,15 +1,20 @@
 //! [`SimInternals`]: the methods of [`Sim`] that only tumult's own crates use.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::{Process, RunHooks, Sim, Surprise};
 use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
+use crate::requests::Inspection;
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
+use tumult_kernel::net::tcp::StreamId;
 use tumult_runtime::runtime::{Cause, Failure, Run};
+use tumult_runtime::task::Until;
 
 /// The parts of [`Sim`] that only tumult's own crates use.
 #[doc(hidden)]
@@ -37,6 +42,15 @@ pub trait SimInternals {
     /// Runs until the clients have finished or hang. This sets the time limit, so [`try_run`](Sim::try_run) then returns
     /// the result.
     fn run_while_progressing(&mut self);
+
+    /// Does the same with a fixed limit.
+    fn run_within(&mut self, limit: Duration);
+
+    /// Returns the inspection before which the run has paused, and the connections to its server with their clients.
+    fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)>;
+
+    /// Ends the run with the result of its inspection.
+    fn end_inspection(&mut self, result: String);
 
     /// Returns the violations that the run has collected.
     fn violations(&self) -> Vec<Violation>;
@@ -99,6 +113,22 @@ impl SimInternals for Sim {
 
     fn run_while_progressing(&mut self) {
         Self::run_while_progressing(self);
+    }
+
+    fn run_within(&mut self, limit: Duration) {
+        self.time_limit(limit);
+        self.start();
+        if !self.has_failed() {
+            self.execute(Time::ZERO + limit, Until::Clients);
+        }
+    }
+
+    fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)> {
+        Self::begin_inspection(self)
+    }
+
+    fn end_inspection(&mut self, result: String) {
+        (self.faults.inspected, self.finished) = (Some(result), true);
     }
 
     fn violations(&self) -> Vec<Violation> {

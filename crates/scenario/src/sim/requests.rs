@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::{PlannedFaultInternals as _, Sim, SimConfig};
 use crate::fault::{Fault, PlannedFault};
-use crate::requests::{DECODERS, Listing, Pattern, fixed_words};
-use tumult_base::Time;
+use crate::requests::{DECODERS, Inspection, Listing, Pattern};
+use tumult_base::{Time, fixed_words};
+use tumult_kernel::net::tcp::StreamId;
 
 /// The period in which a search can add a fault.
 #[derive(Debug, Default)]
@@ -76,7 +77,29 @@ impl Sim {
         let (fault, disturbed) =
             injector.disturbance().map(|(fault, request)| (injector.outcomes()[fault].clone(), request)).unzip();
         let ends_at = end.map(|(at, ..)| at);
-        Listing { exchanges, period: first_write..writes, ends_at, begins_with_triggers, suspensions, disturbed, fault }
+        Listing {
+            exchanges,
+            period: first_write..writes,
+            ends_at,
+            begins_with_triggers,
+            suspensions,
+            disturbed,
+            fault,
+            inspected: self.faults.inspected.clone(),
+        }
+    }
+
+    /// Returns `limit`, or the start of the run's inspection if that is earlier.
+    pub(super) fn before_inspection(&self, limit: Time) -> Time {
+        self.config.search.inspection.map_or(limit, |inspection| limit.min(inspection.from))
+    }
+
+    pub(super) fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)> {
+        let inspection = self.config.search.inspection.take()?;
+        let mut injector = self.hooks.injector.borrow_mut();
+        let all = &injector.read_requests(&mut self.run.world.borrow_mut()).exchanges;
+        let of_server = all.iter().filter(|exchange| exchange.receiver == inspection.server);
+        Some((inspection, of_server.map(|exchange| (exchange.sender, exchange.connection)).collect()))
     }
 
     /// Says why a fault has waited in vain for a request.
@@ -96,7 +119,7 @@ impl Sim {
                 routes.join(", by ")
             );
         }
-        let messages = all.iter().rev().flat_map(|it| &it.request).filter(|it| it.contains(' '));
+        let messages = all.iter().rev().flat_map(|it| &it.request).map(|it| &it.text).filter(|it| it.contains(' '));
         let mut known = BTreeSet::new();
         let kinds = messages.map(|it| fixed_words(it).take(WORDS).collect::<Vec<_>>().join(" "));
         let kinds: Vec<String> = kinds.filter(|it| known.insert(it.clone())).take(SHOWN).collect();

@@ -83,10 +83,12 @@ impl Sim {
     /// Runs the executor like [`run_until`], and takes the wanted snapshot on the way.
     pub(super) fn execute(&mut self, limit: Time, mut until: Until<'_>) -> Stop {
         if self.later_limit().is_none() {
-            return run_until(&self.run, limit, until);
+            return run_until(&self.run, self.before_inspection(limit), until);
         }
         let mut was_paused = false;
         loop {
+            // A continuation has other settings.
+            let limit = self.before_inspection(limit);
             let (at, events) = self.later_limit().unwrap_or((Time::MAX, u64::MAX));
             let (world, mut is_near) = (&self.run.world, false);
             let mut stops = || {

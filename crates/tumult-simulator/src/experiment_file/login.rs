@@ -1,6 +1,6 @@
 //! [`Login`]: the way into a ready server, for the requests `sql` and `redis` and for the variables of a test.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
@@ -16,23 +16,38 @@ use super::servers::ServerKind;
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 #[derive(Debug, PartialEq)]
-pub(super) struct Login {
-    pub(super) kind: ServerKind,
+pub(crate) struct Login {
+    pub(crate) kind: ServerKind,
     pub(super) host: String,
     /// Empty for a server without users, like the database.
     pub(super) user: String,
     pub(super) password: Option<String>,
-    pub(super) database: String,
+    pub(crate) database: String,
 }
 
 impl Login {
+    pub(crate) fn address(&self) -> String {
+        format!("{}:{}", self.host, self.kind.port())
+    }
+
+    pub(crate) fn postgres(&self, database: &str, timeout: Duration) -> Result<PostgresClient, Error> {
+        let user = if self.password.is_some() { "tumult_check" } else { &self.user };
+        let session = [("user", user), ("role", &self.user), ("database", database)];
+        PostgresClient::connect_with(&self.address(), &session, timeout)
+    }
+
+    pub(crate) fn redis(&self, timeout: Duration) -> Result<RedisClient, Error> {
+        let mut client = RedisClient::connect(&self.address(), timeout)?;
+        self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
+        Ok(client)
+    }
+
     /// Sends the `sql` or the `redis` of a request over a new connection, and returns the answer.
     pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Failed> {
-        let (address, timeout) = (format!("{}:{}", self.host, self.kind.port()), request.timeout.0);
+        let timeout = request.timeout.0;
         let deadline = Instant::now() + timeout;
         let Some(sql) = &request.sql else {
-            let mut client = RedisClient::connect(&address, timeout)?;
-            self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
+            let mut client = self.redis(timeout)?;
             if !self.database.is_empty() {
                 client.call(["SELECT", &self.database])?;
             }
@@ -41,13 +56,11 @@ impl Login {
             return answer.map(text_of).map_err(|error| classify(&error, deadline, || client.call(["PING"]).is_ok()));
         };
         let rows = if self.kind == ServerKind::Postgres {
-            let user = if self.password.is_some() { "tumult_check" } else { &self.user };
-            let session = [("user", user), ("role", &self.user), ("database", &self.database)];
-            let mut client = PostgresClient::connect_with(&address, &session, timeout)?;
+            let mut client = self.postgres(&self.database, timeout)?;
             let sql = values.sql(sql, true, |question| client.query(question))?;
             client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
         } else {
-            let mut client = MysqlClient::connect(&address, timeout)?;
+            let mut client = MysqlClient::connect(&self.address(), timeout)?;
             client.query(&format!("USE `{}`", self.database))?;
             let sql = values.sql(sql, false, |question| client.query(question))?;
             client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?

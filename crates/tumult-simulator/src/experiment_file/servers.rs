@@ -83,7 +83,7 @@ pub(super) struct Server {
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) enum ServerKind {
+pub(crate) enum ServerKind {
     Postgres,
     Mariadb,
     Redis,

@@ -9,10 +9,11 @@ use serde_json::{Map, Value, json};
 use tumult_sim::Sim;
 
 use super::definition::Definition;
+use super::login::Login;
 use super::problem::Problem;
 use super::secrets::Secrets;
 use super::server_url::{ClientParts, ServerUrl};
-use super::servers::ServerKind;
+use super::servers::{Server, ServerKind};
 use super::{check, real_files, system};
 
 /// The latency and the jitter between a test and its servers, roughly those of a container on the same machine.
@@ -97,6 +98,16 @@ impl TestServers {
             origin,
             variables: variables.into_iter().collect(),
         })
+    }
+
+    /// Returns the way into a machine, if it is the first one of a preset.
+    pub(crate) fn login(&self, machine: &str) -> Option<Login> {
+        self.definition.servers.iter().map(Server::login).find(|login| login.host == machine)
+    }
+
+    /// Returns whether a machine belongs to a preset.
+    pub(crate) fn is_server(&self, machine: &str) -> bool {
+        self.definition.servers.iter().flat_map(Server::machine_names).any(|name| name == machine)
     }
 
     /// Adds them to a simulation, before the test.

@@ -71,6 +71,7 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
             census.failures().find_map(why_not_started).is_some() || request.may_instrument && computes_too_long(census)
         },
         shows_output: request.shows_output,
+        check_retries: crate::retries::check,
     };
     // The library reports invalid pinned runs by a panic.
     let take = || Census::take(request.declaration(), &test, settings);

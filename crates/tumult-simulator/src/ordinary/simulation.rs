@@ -15,6 +15,7 @@ use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
 use crate::experiment_file::test_servers::{TestServers, option_for};
+use crate::retries;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 
@@ -115,8 +116,11 @@ pub(super) fn set_up(sim: &mut Sim, process: Process, request: &Request, machine
 pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
     let process = declare(sim, request, machine);
     match request.timeout {
-        Some(limit) => sim.time_limit(limit),
+        Some(limit) => sim.run_within(limit),
         None => sim.run_while_progressing(),
+    }
+    if machine.servers.as_ref().is_some_and(|servers| retries::inspect(sim, servers)) {
+        return;
     }
     let cause = match sim.try_run() {
         // Each failing test exits with the same code. Its panic tells one failure from another, which shrinking must know.

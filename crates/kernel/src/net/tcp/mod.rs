@@ -66,7 +66,7 @@ use tumult_base::{ProcessId, prefetch};
 pub(crate) type Address = (ProcessId, LocalAddress, u16);
 
 /// The id of one end of a connection.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct StreamId {
     /// The slot of the connection and the side in one number, as timers and the trace use it.
     pub(super) end: u32,

@@ -15,8 +15,10 @@ pub struct Tap {
     pub writes: Vec<Write>,
     /// The cue that is due after a write, before the data can arrive.
     pub cue: Option<u32>,
-    /// The bytes that replace the next write of an end.
-    replacements: Vec<(StreamId, Vec<u8>)>,
+    /// Some bytes that an end will write, and those that replace them.
+    replacements: Vec<(StreamId, [Vec<u8>; 2])>,
+    /// An end whose stream is cut off at this length.
+    pub cut: Option<(StreamId, u64)>,
     /// The ends that receive nothing for now, each with the slots of the packets that wait for it.
     withheld: Vec<(StreamId, Vec<u32>)>,
 }
@@ -33,6 +35,19 @@ impl Tap {
         for slot in first.into_iter().flat_map(|(_, slots)| slots) {
             core.queue.push(core.now, Pending::Deliver(slot));
         }
+    }
+
+    /// Returns the bytes that are sent in place of the `data` that an end writes at this `offset` of its stream.
+    fn edited(&mut self, end: StreamId, offset: u64, data: &[u8]) -> Vec<u8> {
+        let mut bytes = data.to_vec();
+        self.replacements.retain(|(writer, [old, new])| {
+            let start = (*writer == end).then(|| bytes.windows(old.len()).position(|part| part == old)).flatten();
+            start.map(|start| bytes.splice(start..start + old.len(), new.iter().copied())).is_none()
+        });
+        if let Some((_, len)) = self.cut.filter(|(writer, _)| *writer == end) {
+            bytes.truncate(len.saturating_sub(offset) as usize);
+        }
+        bytes
     }
 
     /// Returns whether it keeps a packet that arrives at an end.
@@ -64,8 +79,7 @@ impl Side<'_> {
     #[cold]
     pub(super) fn write_tapped(&mut self, data: &[u8]) {
         let tap = self.common.tap.as_mut().expect("the tap is on");
-        let replacement = tap.replacements.extract_if(.., |(end, _)| *end == self.id).next();
-        let bytes = replacement.map_or_else(|| data.to_vec(), |(_, bytes)| bytes);
+        let bytes = tap.edited(self.id, self.end.buffer.end(), data);
         self.end.buffer.write(&bytes);
         let (from, to, is_from_client) = (self.end.process(), self.peer.process(), self.id.side() == 0);
         if from == to {
@@ -92,6 +106,19 @@ impl Side<'_> {
             self.finish(State::Closed, Some(ConnectionReset));
         }
         is_live
+    }
+}
+
+impl Tcp {
+    /// Returns the number of bytes that an end has written, unless its connection is gone.
+    pub fn written(&mut self, core: &mut Core, end: StreamId) -> Option<u64> {
+        self.visit(core, end, |side| side.end.buffer.end())
+    }
+
+    /// Resets a connection at its server, without the client noticing.
+    pub fn abandon(&mut self, core: &mut Core, client: StreamId) {
+        self.common.tap.get_or_insert_default().withhold(client);
+        self.visit(core, client.peer(), |side| _ = side.reset());
     }
 }
 
@@ -122,8 +149,9 @@ impl Tcp {
         is_answered
     }
 
-    /// Overwrites the last bytes of a client with `request`, and replaces the next write of its server by `reply`.
-    pub fn substitute(&mut self, core: &mut Core, client: StreamId, request: &[u8], reply: Vec<u8>) -> bool {
+    /// Overwrites the last bytes of a client with `request`, and replaces the first bytes of `reply` by the second when
+    /// its server writes them.
+    pub fn substitute(&mut self, core: &mut Core, client: StreamId, request: &[u8], reply: [Vec<u8>; 2]) -> bool {
         let substitute = |side: &mut Side<'_>| {
             side.is_sending(request.len()).then(|| {
                 side.end.buffer.overwrite(side.end.buffer.end() - request.len() as u64, request);

@@ -180,7 +180,7 @@ impl Traffic<'_> {
     fn fields(&self, is_included: &dyn Fn(usize) -> bool) -> BTreeMap<Field<'_>, Occurrences<'_>> {
         let mut all: BTreeMap<Field<'_>, Occurrences<'_>> = BTreeMap::new();
         let included = self.messages.iter().enumerate().filter(|(n, _)| is_included(*n));
-        for (n, message, part) in included.flat_map(|(n, it)| it.parts.iter().map(move |part| (n, it, part))) {
+        for (n, message, part) in included.flat_map(|(n, it)| it.texts().map(move |part| (n, it, part))) {
             // A client can send unrelated requests together.
             let kind =
                 if message.is_request() { fixed_words(part).take(KIND_WORDS).collect() } else { vec![&*message.kind] };

@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use tumult_base::message::Meaning;
+pub(super) use tumult_base::message::Message as Part;
 use tumult_base::{Time, shortened};
-pub(super) use tumult_scenario::requests::{fixed_words, is_value, words};
+pub(super) use tumult_base::{fixed_words, is_value, words};
 
 /// Number of characters that an excerpt shows of the beginning of a message, of a line of output, and around a value.
 const START_MAX: usize = 72;
@@ -21,7 +23,7 @@ pub(super) struct Message {
     /// `None` for a line of output.
     pub(super) link: Option<Link>,
     /// The messages of the protocol that were sent together; at least one.
-    pub(super) parts: Vec<String>,
+    pub(super) parts: Vec<Part>,
     /// The frame of a stack that was printed with the line.
     pub(super) place: Option<String>,
     /// Equal for messages that differ only in their values, or in the numbers of their machines.
@@ -83,38 +85,37 @@ impl Message {
         self.words().any(|word| word.parse() == Ok(number))
     }
 
-    fn words(&self) -> impl Iterator<Item = &str> {
-        self.parts.iter().flat_map(|part| words(part).map(move |word| &part[word]))
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        self.parts.iter().map(|part| &*part.text)
+    }
+
+    pub(super) fn words(&self) -> impl Iterator<Item = &str> {
+        self.texts().flat_map(|part| words(part).map(move |word| &part[word]))
     }
 
     /// Returns the part that reports an error.
     pub(super) fn error(&self) -> Option<&str> {
-        if self.is_request() {
-            return None;
-        }
-        let is_error = |part: &&str| {
-            let start = shortened(part, OUTPUT_MAX).to_lowercase();
+        let is_error = |part: &&Part| {
             let is_alarm = |word: &str| ["error", "exception", "fatal"].iter().any(|it| word.ends_with(it));
             match &self.link {
-                None => self.place.is_some() || fixed_words(&start).any(is_alarm),
-                Some(link) => {
-                    link.is_decoded
-                        && (start.starts_with("error") || matches!(start.as_bytes(), [b'5', b'0', _, b' ', ..]))
+                None => {
+                    self.place.is_some() || fixed_words(&shortened(&part.text, OUTPUT_MAX).to_lowercase()).any(is_alarm)
                 }
+                Some(_) => part.meaning == Meaning::Error,
             }
         };
-        self.parts.iter().map(String::as_str).find(is_error)
+        self.parts.iter().find(is_error).map(|part| &*part.text)
     }
 
     /// Returns the part that says most: an error, the longest part of a request, or the first reply with a value.
     pub(super) fn main_part(&self) -> &str {
         let part = if self.is_request() {
             // The execution of a statement follows its definition, and wins among long parts.
-            self.parts.iter().max_by_key(|it| it.split(' ').take(2 * KIND_WORDS).count())
+            self.texts().max_by_key(|it| it.split(' ').take(2 * KIND_WORDS).count())
         } else {
-            self.parts.iter().find(|it| it.contains(' '))
+            self.texts().find(|it| it.contains(' '))
         };
-        self.error().unwrap_or_else(|| part.unwrap_or(&self.parts[0]))
+        self.error().unwrap_or_else(|| part.unwrap_or(&self.parts[0].text))
     }
 
     /// Returns a reply without its data: its first words or its first character, and whether it has found or changed nothing.
@@ -134,8 +135,8 @@ impl Message {
         if self.link.is_none() || self.error().is_some() {
             return shortened(self.main_part(), OUTPUT_MAX);
         }
-        let excerpt = |part: &String| Some(around(part, words(part).find(|it| values.contains(&&part[it.clone()]))?));
-        let mut with_values = self.parts.iter().filter_map(excerpt);
+        let excerpt = |part: &str| Some(around(part, words(part).find(|it| values.contains(&&part[it.clone()]))?));
+        let mut with_values = self.texts().filter_map(excerpt);
         let Some(first) = with_values.next() else { return self.overview() };
         with_values.take(2).fold(first, |all, next| format!("{all}; {}", shortened(&next, 2 * CONTEXT)))
     }
@@ -144,11 +145,12 @@ impl Message {
     fn overview(&self) -> String {
         const OTHERS_MAX: usize = 2;
         let main = self.main_part();
-        let position = self.parts.iter().position(|it| it == main).unwrap_or(0);
+        let position = self.texts().position(|it| it == main).unwrap_or(0);
         // The execution of a statement repeats its definition.
-        let is_other = |part: &&String| self.is_request() && part.contains(' ') && !part.starts_with("Parse ");
-        let brief = |parts: &[String]| {
-            parts.iter().filter(is_other).take(OTHERS_MAX).map(|it| shortened(it, 2 * CONTEXT)).collect()
+        let is_other =
+            |part: &&Part| self.is_request() && part.text.contains(' ') && part.meaning != Meaning::Preparation;
+        let brief = |parts: &[Part]| {
+            parts.iter().filter(is_other).take(OTHERS_MAX).map(|it| shortened(&it.text, 2 * CONTEXT)).collect()
         };
         [brief(&self.parts[..position]), vec![shortened(main, START_MAX)], brief(&self.parts[position + 1..])]
             .concat()

@@ -80,7 +80,7 @@ impl Traffic<'_> {
 
 /// Returns the kind of a request, with those of the others that were sent with it.
 fn pattern(request: &Message) -> String {
-    let mut parts: Vec<Vec<&str>> = request.parts.iter().map(|it| fixed_words(it).take(KIND_WORDS).collect()).collect();
+    let mut parts: Vec<Vec<&str>> = request.texts().map(|it| fixed_words(it).take(KIND_WORDS).collect()).collect();
     parts.dedup();
     format!("{} {parts:?}", request.kind)
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, fixed_words};
+use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, Part, fixed_words};
 use crate::protocols::{Connection, connections};
 use crate::report::RunView;
 use crate::report::words::payload;
 use tumult_kernel::trace::{Effects, Kind, Record, Recording};
 use tumult_kernel::world::ProcessEvent::{AskedToEnd, Paused, Resumed, Signalled};
 use tumult_runtime::runtime::tracebacks;
+use tumult_scenario::requests::Pairing;
 
 /// Segments in one direction form one message if they follow each other within this time.
 const BURST: Duration = Duration::from_micros(200);
@@ -36,17 +37,20 @@ pub(super) fn messages(view: RunView<'_>) -> Vec<Message> {
     all
 }
 
-/// Makes each message of a server the reply to the latest request on its connection, unless that has one.
+/// Gives each request its first reply, and each reply the first request that it answers.
 fn pair(all: &mut [Message]) {
-    let mut open: BTreeMap<Option<u64>, usize> = BTreeMap::new();
+    let mut pairings: BTreeMap<u64, Pairing> = BTreeMap::new();
     for n in 0..all.len() {
-        if all[n].is_request() {
-            open.insert(all[n].connection(), n);
-        } else if !all[n].parts.iter().all(|part| part.starts_with("push "))
-            && let Some(request) = open.remove(&all[n].connection())
-        {
+        let Some(link) = &all[n].link else { continue };
+        let pairing = pairings.entry(link.connection).or_default();
+        if link.is_from_client {
+            pairing.add(n, &all[n].parts);
+            continue;
+        }
+        let answered = all[n].parts.iter().filter_map(|part| pairing.request_of(part));
+        for request in answered.filter(|request| all[*request].reply().is_none()).collect::<Vec<_>>() {
             for (one, other) in [(n, request), (request, n)] {
-                all[one].link.as_mut().expect("both have a connection").partner = Some(other);
+                all[one].link.as_mut().expect("both have a connection").partner.get_or_insert(other);
             }
         }
     }
@@ -98,12 +102,12 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
             // A retransmission has no new bytes.
             let (r, new) = (recording.get(*event).expect("it is a send"), known..bytes.end.max(known));
             known = new.end;
-            let is_decoded = decoded.last().is_some_and(|(last, _)| new.start < last.end);
-            let [first, end] = [new.start, new.end].map(|at| decoded.partition_point(|(place, _)| place.start < at));
-            let parts: Vec<String> = if is_decoded {
-                decoded[first..end].iter().map(|(_, text)| text.clone()).collect()
+            let is_decoded = decoded.last().is_some_and(|last| new.start < last.bytes.end);
+            let [first, end] = [new.start, new.end].map(|at| decoded.partition_point(|part| part.bytes.start < at));
+            let parts = if is_decoded {
+                decoded[first..end].to_vec()
             } else {
-                vec![payload(r.bytes)]
+                vec![Part { text: payload(r.bytes), ..Part::default() }]
             };
             if new.is_empty() || parts.is_empty() || r.a_high() == r.a_low() {
                 continue;
@@ -146,8 +150,10 @@ fn output(recording: &Recording) -> Vec<Message> {
     let mut all = vec![];
     for (from, lines) in machines {
         for printed in tracebacks::fold(lines.iter().map(|(.., text)| &**text)) {
-            let ((event, at, _), parts) =
-                (&lines[printed.index], vec![printed.text.trim().replace(char::is_control, " ")]);
+            let ((event, at, _), parts) = (
+                &lines[printed.index],
+                vec![Part { text: printed.text.trim().replace(char::is_control, " "), ..Part::default() }],
+            );
             all.push(Message {
                 event: *event,
                 at: *at,

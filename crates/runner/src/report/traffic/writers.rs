@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::message::{Message, fixed_words, is_value, words};
+use super::message::{Message, fixed_words, is_value};
 use super::rows::{Row, render};
 use super::{Story, Traffic};
 use tumult_base::Time;
@@ -24,7 +24,7 @@ impl Traffic<'_> {
     pub(super) fn story_of_data(&self) -> Option<Story> {
         let answer = self.violating_answer()?;
         let query = &self.messages[answer.request()?];
-        let value = answer.parts.iter().flat_map(|part| words(part).map(|it| &part[it])).find(|it| is_value(it));
+        let value = answer.words().find(|it| is_value(it));
         // In a test whose own code makes the requests, the chain of causes says more.
         self.messages.iter().find(|it| it.is_request() && self.is_inner(it))?;
         let writers = self.writers(query, value);
@@ -92,7 +92,7 @@ impl Traffic<'_> {
             .messages
             .iter()
             .rev()
-            .filter(|it| it.at <= query.at && (it.from, &it.parts) == (query.from, &query.parts));
+            .filter(|it| it.at <= query.at && it.from == query.from && it.texts().eq(query.texts()));
         let mut period = self.run.executables.ready_at..query.at;
         for (sample, answer) in samples.filter_map(|it| Some((it, &self.messages[it.reply()?]))) {
             if sample.at < query.at && value.is_none_or(|value| !answer.has_word(value)) {

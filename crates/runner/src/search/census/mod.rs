@@ -5,6 +5,7 @@ mod ending;
 #[cfg(feature = "executables")]
 mod runs;
 
+pub use super::exhaust::{CheckRetries, Control, DisturbedRun, Retry};
 pub use ending::Ending;
 #[cfg(feature = "executables")]
 pub use runs::{Census, Observation, Settings};

@@ -36,6 +36,7 @@ use super::seeds::{Cases, Shard, seed_of};
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use crash_points::CrashStates;
 use progress::Progress;
+pub use requests::{CheckRetries, Control, DisturbedRun, Retry};
 pub(super) use requests::{Comparison, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};

@@ -60,11 +60,12 @@ impl Injector {
         self.watches.retain(|it| self.outcomes[it.fault].skipped.is_none());
         tap.cue.take_if(|_| self.watches.is_empty());
         for write in std::mem::take(&mut tap.writes) {
-            let Some(index) = self.log.add(&write) else { continue };
-            let is_due = |it: &mut Watch| it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges);
-            for Watch { fault, .. } in self.watches.extract_if(.., is_due).collect::<Vec<_>>() {
-                self.faults[fault].request = Some(index);
-                world.cue_now(super::INJECTOR_CUE | fault as u32);
+            for index in self.log.add(&write) {
+                let is_due = |it: &mut Watch| it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges);
+                for Watch { fault, .. } in self.watches.extract_if(.., is_due).collect::<Vec<_>>() {
+                    self.faults[fault].request = Some(index);
+                    world.cue_now(super::INJECTOR_CUE | fault as u32);
+                }
             }
         }
         &mut self.log
@@ -87,7 +88,7 @@ impl Injector {
 
     /// Resets the connection of the request of fault `n`, or returns why that is impossible.
     pub(super) fn disconnect(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
-        let client = self.log.streams[self.request_of(n, sender)?];
+        let client = self.log.exchanges[self.request_of(n, sender)?].connection;
         let was_open = world.net.streams(&mut world.core, |tcp, core| tcp.disconnect(core, client));
         was_open.then(String::new).ok_or("the connection is closed already")
     }
@@ -96,15 +97,14 @@ impl Injector {
     pub(super) fn reject(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
         let index = self.request_of(n, sender)?;
         let exchange = &self.log.exchanges[index];
-        let rejection = Rejection::of(exchange, &self.log.exchanges)
-            .ok_or("only HTTP/1.1 and the commit of a serializable transaction of Postgres have such an error")?;
-        let is_in_time = rejection.apply(world, self.log.streams[index], exchange);
+        let rejection = Rejection::of(exchange, &self.log.exchanges)?;
+        let is_in_time = rejection.apply(world, exchange);
         is_in_time.then(|| format!(" ({})", rejection.name())).ok_or("the request has arrived already")
     }
 
     /// Holds back the reply to the request of fault `n`.
     pub(super) fn withhold(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
-        let client = self.log.streams[self.request_of(n, sender)?];
+        let client = self.log.exchanges[self.request_of(n, sender)?].connection;
         world.net.tcp.common.tap.get_or_insert_default().withhold(client);
         Ok(String::new())
     }
@@ -112,7 +112,13 @@ impl Injector {
     /// Delivers that reply, if fault `n` has held one back.
     pub(super) fn release_reply(&self, world: &mut World, n: usize) {
         if let (Some(Action::Withhold(_)), Some(index)) = (&self.faults[n].compiled.action, self.faults[n].request) {
-            world.net.tcp.common.tap.get_or_insert_default().release(&mut world.core, self.log.streams[index]);
+            world
+                .net
+                .tcp
+                .common
+                .tap
+                .get_or_insert_default()
+                .release(&mut world.core, self.log.exchanges[index].connection);
         }
     }
 

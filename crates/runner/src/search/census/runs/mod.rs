@@ -12,6 +12,7 @@ use super::{Ending, Finding, Tally, Verdict, headline};
 use crate::search::announce;
 use crate::search::builder::Search;
 use crate::search::environment::Check;
+use crate::search::exhaust::{CheckRetries, Comparison};
 use crate::search::found::Found;
 use crate::search::main_loop::{RunDigest, worker_action};
 use crate::search::padding::Padding;
@@ -60,6 +61,8 @@ pub struct Settings<'a> {
     pub is_final: &'a dyn Fn(&Census<'_>) -> bool,
     /// Whether the output of the first seed is printed. That of a token or of a given seed always is.
     pub shows_output: bool,
+    /// Checks the retries in the runs of a request search.
+    pub check_retries: CheckRetries,
 }
 
 /// The runs of one test.
@@ -112,7 +115,10 @@ impl<'a> Census<'a> {
             search.config.choices = Choices::varied(&without_stalls((settings.vary)(seed)));
         }
         let position = SearchPosition::next(&search.subject, true);
-        let runner = Runner { comparison: Some(std::sync::Arc::default()), ..search.runner(test, position.clone()) };
+        let runner = Runner {
+            comparison: Some(Comparison::new(settings.check_retries).into()),
+            ..search.runner(test, position.clone())
+        };
         search.debugs.as_deref().inspect(|folder| crate::search::debug::use_folder(folder));
         assert!(worker_action(&position, &runner).is_none(), "a process takes only one census");
         if let Some(folder) = &search.debugs {

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
+use tumult_base::message::{Meaning, Message};
 use tumult_base::shortened;
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
-use tumult_scenario::requests::{Exchange, Pattern, is_preparation};
+use tumult_scenario::requests::{Exchange, Pattern, transactions};
 use tumult_scenario::sim::RunOutcome;
 
 /// The moment of a fault, at which a message is on its way.
@@ -37,10 +38,15 @@ pub(super) struct Requests<'a> {
 impl<'a> Requests<'a> {
     pub(super) fn of(run: &'a RunOutcome) -> Self {
         let (exchanges, period, mut known) = (&run.listing.exchanges, &run.listing.period, BTreeSet::new());
+        let mut ended = vec![vec![]; exchanges.len()];
+        for transaction in transactions(exchanges).iter().filter(|it| it.has_ended()) {
+            ended[transaction.end().exchanges[1]].extend(transaction.operations());
+        }
         let request = |(index, exchange): (usize, &'a Exchange)| {
             let is_sent = period.contains(&exchange.position);
             let is_answered = exchange.reply.as_ref().is_some_and(|it| period.contains(&it.position));
-            let shape = (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, period.start))?;
+            let shape =
+                (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, &ended[index], period.start))?;
             // A request that reaches beyond the period lacks one of its two moments.
             let is_first = known.insert((shape.clone(), is_sent, is_answered));
             Some(Request { index, exchange, shape, is_sent, is_answered, is_first })
@@ -72,7 +78,7 @@ impl<'a> Requests<'a> {
             for after in [&None, &request.shape.context] {
                 for to in [None, Some(self.name(exchange.receiver))] {
                     candidates.extend(replies.iter().map(|reply| Pattern {
-                        request: outline(main.unwrap_or_default(), count),
+                        request: main.map(|main| outline(main, count)).unwrap_or_default(),
                         reply: (moment == Moment::Reply).then(|| reply.clone()),
                         after: after.clone(),
                         to: to.clone(),
@@ -102,10 +108,9 @@ impl<'a> Requests<'a> {
 }
 
 /// Returns the last message of a reply that Postgres sends in pieces. At an earlier piece, it has not committed yet.
-fn awaited_end(exchange: &Exchange) -> &'static str {
-    const READY: &str = "ReadyForQuery";
+fn awaited_end(exchange: &Exchange) -> String {
     let last = exchange.reply.as_ref().filter(|it| it.writes > 1).and_then(|it| it.parts.last());
-    if last.is_some_and(|it| it.starts_with(READY)) { READY } else { "" }
+    last.filter(|it| it.meaning == Meaning::Ready).map(|ready| outline(ready, 1)).unwrap_or_default()
 }
 
 /// Describes a request of a run, as in `worker -> db Query COMMIT`.
@@ -116,8 +121,9 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     let Some(main) = main_message(exchange) else {
         return format!("{sender} -> {receiver} a request of {} bytes", exchange.len);
     };
-    let has_content = |it: &&String| *it == main || it.contains(' ') && !is_preparation(it);
+    let has_content = |it: &&Message| *it == main || it.text.contains(' ') && it.meaning != Meaning::Preparation;
     let messages = exchange.request.iter().filter(has_content).take(MESSAGES_MAX);
-    let brief: Vec<String> = messages.map(|it| shortened(it, if it == main { SHOWN } else { SHOWN / 3 })).collect();
+    let brief: Vec<String> =
+        messages.map(|it| shortened(&it.text, if it == main { SHOWN } else { SHOWN / 3 })).collect();
     format!("{sender} -> {receiver} {}", brief.join("; "))
 }

@@ -101,7 +101,7 @@ fn faults(
     let mut all = vec![];
     if is_tested && has_checks {
         all.push(("the connection breaks before", before, What::Disconnect(sender()), None));
-        if Rejection::of(exchange, &run.listing.exchanges).is_some() {
+        if Rejection::of(exchange, &run.listing.exchanges).is_ok() {
             all.push(("a retryable error answers", before, What::Reject(sender()), None));
         }
         if let Some(caller) = requests.caller(request) {

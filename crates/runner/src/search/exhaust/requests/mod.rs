@@ -2,15 +2,15 @@
 //! suspension points, and continues after a failure.
 //!
 //! `distinct` finds a request of each `shape`, `disturbances` has the faults for it, `causes` lists the findings, and
-//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` of its `effects` takes the place of
-//! its own verdict.
+//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` with the undisturbed run takes the
+//! place of its own verdict. The command supplies the check of its `retries`.
 
 mod cause_lines;
 mod causes;
 mod comparison;
 mod distinct;
 mod disturbances;
-mod effects;
+mod retries;
 mod shape;
 
 use std::collections::BTreeSet;
@@ -27,6 +27,7 @@ use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 use distinct::{Request, Requests};
 use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
+pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_scenario::fault::PlannedFault;

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::secrets::masked;
-use tumult_scenario::requests::{Exchange, is_preparation, is_value, words};
+use tumult_base::message::{Meaning, Message, Operation, Verb};
+use tumult_base::{is_value, words};
+use tumult_scenario::requests::Exchange;
 
 /// Number of words that tell messages apart, and statements or scripts.
 pub(super) const WORDS: usize = 8;
@@ -20,6 +22,8 @@ pub(super) struct Shape {
     route: (u32, u32),
     /// The words of each message.
     pub(super) request: BTreeSet<String>,
+    /// The kinds of its operations, and of those in the transactions that it ends.
+    operations: BTreeSet<String>,
     /// Its position on its connection, if it is unreadable.
     turn: usize,
     /// For a commit, whose meaning depends on its transaction: the request before it, and its result.
@@ -33,14 +37,15 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    /// Returns the shape of one of `all` requests. Its turn counts from the write at the position `first`.
-    pub(super) fn of(exchange: &Exchange, all: &[Exchange], first: u64) -> Self {
+    /// Returns the shape of one of `all` requests, which ends the transactions of the operations `ended`. Its turn counts
+    /// from the write at the position `first`.
+    pub(super) fn of(exchange: &Exchange, all: &[Exchange], ended: &[&Operation], first: u64) -> Self {
         let route = (exchange.sender, exchange.receiver);
         let Some(main) = main_message(exchange) else {
             let turn = exchange.earlier(all).take_while(|it| it.position >= first).take(TURNS_MAX).count();
             return Self { route, turn, result: exchange.reply.as_ref().map(|_| String::new()), ..Self::default() };
         };
-        let commits = ["COMMIT", "END", "EXEC"].iter().any(|it| outline(main, 1).eq_ignore_ascii_case(it));
+        let commits = main.operation().is_some_and(|operation| operation.verb == Verb::Commit);
         // A fault at the preparation of a statement equals one before its execution.
         let count = if only_prepares(exchange) { 1 } else { WORDS_OF_STATEMENT };
         let later = &all[all.partition_point(|it| it.position <= exchange.position)..];
@@ -48,13 +53,14 @@ impl Shape {
         Self {
             route,
             request: exchange.request.iter().map(|it| outline(it, count)).collect(),
+            operations: exchange.operations().chain(ended.iter().copied()).map(|it| it.kind.clone()).collect(),
             turn: 0,
             is_repeated: next.and_then(main_message).is_some_and(|it| outline(it, count) == outline(main, count)),
             context: context(exchange, all).filter(|_| commits),
             result: exchange.reply.as_ref().map(|_| result(exchange)),
             blanks: BLANKS
                 .into_iter()
-                .filter(|blank| main_reply(exchange).is_some_and(|it| it.contains(blank)))
+                .filter(|blank| main_reply(exchange).is_some_and(|it| it.text.contains(blank)))
                 .collect(),
         }
     }
@@ -66,31 +72,29 @@ impl Shape {
 }
 
 /// Returns the message of a request that says most; `None` if it is unreadable.
-pub(super) fn main_message(exchange: &Exchange) -> Option<&str> {
-    let rank = |it: &&String| (it.contains(' '), !is_preparation(it), it.split(' ').take(WORDS).count());
-    exchange.request.iter().rev().max_by_key(rank).map(String::as_str).filter(|it| !it.starts_with("TLS "))
+pub(super) fn main_message(exchange: &Exchange) -> Option<&Message> {
+    let rank = |it: &&Message| {
+        let words = it.text.split(' ').take(WORDS).count();
+        (words > 1, it.operation().is_some(), it.meaning != Meaning::Preparation, words)
+    };
+    exchange.request.iter().rev().max_by_key(rank).filter(|it| it.meaning != Meaning::Encrypted)
 }
 
 /// Returns whether a request only sets up a session or a statement.
 pub(super) fn only_prepares(exchange: &Exchange) -> bool {
-    let of_sql =
-        ["SSLRequest", "Startup", "Password", "Login", "Parse", "Prepare", "Describe", "Close", "Sync", "Flush"];
-    consists_of(exchange, &of_sql) || consists_of(exchange, &["AUTH", "HELLO", "CLIENT"])
+    consists_of(exchange, &[Meaning::Setup, Meaning::Preparation, Meaning::Description])
 }
 
 pub(super) fn ends_session(exchange: &Exchange) -> bool {
-    consists_of(exchange, &["Terminate", "Quit"])
+    consists_of(exchange, &[Meaning::Goodbye])
 }
 
-fn consists_of(exchange: &Exchange, names: &[&str]) -> bool {
-    let is_among = |message: &String| {
-        names.iter().any(|it| it.eq_ignore_ascii_case(message.split(' ').next().unwrap_or_default()))
-    };
-    exchange.is_decoded && !exchange.request.is_empty() && exchange.request.iter().all(is_among)
+fn consists_of(exchange: &Exchange, meanings: &[Meaning]) -> bool {
+    !exchange.request.is_empty() && exchange.request.iter().all(|message| meanings.contains(&message.meaning))
 }
 
-/// Returns the SQL that a message executes, without its parameters.
-pub(super) fn statement(message: &str) -> Option<&str> {
+/// Returns the SQL in the description of a message, without its parameters.
+fn statement(message: &str) -> Option<&str> {
     match message.split_once(' ')? {
         ("Query", sql) => Some(sql),
         ("Bind" | "Execute", rest) => Some(rest.rsplit_once(" with ").map_or(rest, |(sql, _)| sql)),
@@ -98,19 +102,23 @@ pub(super) fn statement(message: &str) -> Option<&str> {
     }
 }
 
-/// Returns up to this `count` of the first words of a message, without its values.
-pub(super) fn outline(message: &str, count: usize) -> String {
-    let mut fields = message.split(' ');
+/// Returns up to this `count` of the first words of a message, without its values, as a trigger has them.
+pub(super) fn outline(message: &Message, count: usize) -> String {
+    if let Some(Operation { kind: path, verb: Verb::Procedure, .. }) = message.operation() {
+        return path.clone();
+    }
+    let sql = statement(&message.text);
+    let mut fields = message.text.split(' ');
     let name = fields.next().unwrap_or_default().to_ascii_uppercase();
     // The hash of a script changes with each release, so only a long outline has it.
     let hash = fields.next().filter(|_| name == "EVALSHA" && count > WORDS);
     let is_fixed = |word: &str| !is_value(word) || Some(word) == hash;
-    let is_code = statement(message).is_some() || is_preparation(message) || name.starts_with("EVAL");
-    let (text, count) = (statement(message).unwrap_or(message), if is_code { count } else { count.min(WORDS) });
+    let is_code = sql.is_some() || message.meaning == Meaning::Preparation || name.starts_with("EVAL");
+    let (text, count) = (sql.unwrap_or(&message.text), if is_code { count } else { count.min(WORDS) });
     // Binary data contains letters by chance.
     let text = text.find('·').and_then(|at| text[..at].rsplit_once(' ')).map_or(text, |(before, _)| before);
     let (mut line, mut end) = (String::new(), 0);
-    let is_literal = |at: usize| statement(message).is_some() && text[..at].matches('\'').count() % 2 == 1;
+    let is_literal = |at: usize| sql.is_some() && text[..at].matches('\'').count() % 2 == 1;
     // A secret is a value too. It would otherwise reach the triggers in tokens.
     let public = masked(text);
     let is_public = |word: &Range<usize>| public.as_bytes()[word.clone()] == text.as_bytes()[word.clone()];
@@ -125,22 +133,23 @@ pub(super) fn outline(message: &str, count: usize) -> String {
 }
 
 /// Returns the message of a reply that says most.
-pub(super) fn main_reply(exchange: &Exchange) -> Option<&str> {
+pub(super) fn main_reply(exchange: &Exchange) -> Option<&Message> {
     if exchange.is_http {
-        return exchange.reply_parts().last().map(String::as_str);
+        return exchange.reply_parts().last();
     }
-    let mut parts = exchange.reply_parts().iter().map(String::as_str).filter(|it| !it.starts_with("ReadyForQuery"));
+    let mut parts = exchange.reply_parts().iter().filter(|it| it.meaning != Meaning::Ready);
     parts
         .clone()
-        .find(|it| is_error(it))
-        .or_else(|| parts.clone().find(|it| it.contains(' ')))
+        .find(|it| it.meaning == Meaning::Error)
+        .or_else(|| parts.clone().find(|it| it.text.contains(' ')))
         .or_else(|| parts.next_back())
 }
 
 /// Returns the words of a reply that tell its kind: a status, an error, or whether it has found or changed anything.
 pub(super) fn result(exchange: &Exchange) -> String {
     let Some(main) = main_reply(exchange) else { return String::new() };
-    let (first, last) = (main.split(' ').next().unwrap_or_default(), main.rsplit(' ').next().unwrap_or_default());
+    let (first, last) =
+        (main.text.split(' ').next().unwrap_or_default(), main.text.rsplit(' ').next().unwrap_or_default());
     if exchange.is_http {
         // The reason of the status, and the first words of the body.
         return outline(main, WORDS / 2);
@@ -152,10 +161,6 @@ pub(super) fn result(exchange: &Exchange) -> String {
         _ if ["0", "1"].contains(&last) => format!("{} {last}", outline(main, 2)).trim_start().to_owned(),
         _ => outline(main, 2),
     }
-}
-
-pub(super) fn is_error(message: &str) -> bool {
-    message.starts_with("error ") || message.starts_with("ErrorResponse ")
 }
 
 /// Returns the words of the request before this one on its connection, and those of its result.
@@ -171,13 +176,20 @@ mod tests {
 
     use super::*;
 
+    fn message(text: &str) -> Message {
+        Message::new(1, text, Meaning::Other)
+    }
+
     #[test]
     fn poll_that_finds_something_has_a_shape_of_its_own() {
         let shape = |body: &str| {
-            let reply =
-                Some(Reply { parts: vec!["HTTP/1.1 200 OK".into(), format!("200 OK {body}")], ..Reply::default() });
+            let reply = Some(Reply {
+                parts: vec![message("HTTP/1.1 200 OK"), message(&format!("200 OK {body}"))],
+                ..Reply::default()
+            });
             Shape::of(
-                &Exchange { request: vec!["GET /next".into()], is_http: true, reply, ..Exchange::default() },
+                &Exchange { request: vec![message("GET /next")], is_http: true, reply, ..Exchange::default() },
+                &[],
                 &[],
                 0,
             )
@@ -190,7 +202,7 @@ mod tests {
 
     #[test]
     fn outline_has_no_values() {
-        for (message, expected) in [
+        for (text, expected) in [
             ("Query UPDATE job_list SET owner = 'ann' WHERE id = 7", "UPDATE job_list SET owner WHERE id"),
             ("Bind INSERT INTO t VALUES ($1) with ann", "INSERT INTO t VALUES"),
             ("HSET job data \"x·k\"", "HSET job data"),
@@ -198,8 +210,8 @@ mod tests {
             ("POST /orders/17/items {\"sku\": 5}", "POST /orders items sku"),
             ("evalsha 3f1a 1 jobs", "evalsha jobs"),
         ] {
-            assert_eq!(outline(message, WORDS), expected);
+            assert_eq!(outline(&message(text), WORDS), expected);
         }
-        assert_eq!(outline("evalsha 3f1a 1 jobs", WORDS_OF_STATEMENT), "evalsha 3f1a jobs");
+        assert_eq!(outline(&message("evalsha 3f1a 1 jobs"), WORDS_OF_STATEMENT), "evalsha 3f1a jobs");
     }
 }

@@ -1,0 +1,138 @@
+//! Tells the code of an SQL statement from its values and comments, and recognizes the control of transactions.
+
+use tumult_base::fixed_words;
+use tumult_base::message::{Isolation, Meaning, Operation, Verb};
+
+use crate::text;
+
+/// The two dialects differ in their strings and comments.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Dialect {
+    Postgres,
+    MySql,
+}
+
+#[derive(PartialEq, Eq)]
+enum Token {
+    Code,
+    String,
+    Comment,
+}
+
+/// A statement, which can be executed several times.
+pub(crate) struct Statement {
+    operation: Operation,
+    /// Its beginning, without the indentation and the line breaks of its source code.
+    pub(crate) line: String,
+}
+
+impl Statement {
+    pub(crate) fn new(bytes: &[u8], dialect: Dialect) -> Self {
+        let [whole, code] = split(&String::from_utf8_lossy(bytes), dialect);
+        let mut words: Vec<&str> =
+            fixed_words(&code).filter(|word| !["NULL", "TRUE", "FALSE"].contains(word)).collect();
+        words.dedup();
+        let pieces: Vec<&[u8]> = bytes.split(u8::is_ascii_whitespace).filter(|piece| !piece.is_empty()).collect();
+        let operation = Operation { kind: words.join(" "), parts: vec![whole], verb: verb(&words) };
+        Self { operation, line: text(&pieces.join(&b' ')) }
+    }
+
+    /// Returns the meaning of an execution.
+    pub(crate) fn with(&self, parameters: Vec<String>) -> Meaning {
+        let mut operation = self.operation.clone();
+        operation.parts.extend(parameters);
+        Meaning::Operation(operation)
+    }
+
+    /// Describes an execution of a prepared statement, which repeats only its beginning.
+    pub(crate) fn describe(&self, parameters: &[String]) -> String {
+        const SHOWN: usize = 160;
+        let start: String = self.line.chars().take(SHOWN).chain(self.line.chars().nth(SHOWN).map(|_| '…')).collect();
+        if parameters.is_empty() { start } else { format!("{start} with {}", parameters.join(" | ")) }
+    }
+}
+
+fn verb(words: &[&str]) -> Verb {
+    let level = if words.contains(&"SERIALIZABLE") { Isolation::Serializable } else { Isolation::Weaker };
+    let isolation = words.windows(2).any(|pair| pair == ["ISOLATION", "LEVEL"]).then_some(level);
+    match (words, isolation) {
+        (["BEGIN", ..] | ["START", "TRANSACTION", ..], _) => Verb::Begin(isolation),
+        (["COMMIT" | "END"] | ["COMMIT" | "END", "WORK" | "TRANSACTION"], _) => Verb::Commit,
+        (["SET", "SESSION", "CHARACTERISTICS", ..], Some(level)) => Verb::IsolateSession(level),
+        (["SET", ..], Some(level)) => Verb::Isolate(level),
+        ([] | ["SELECT"], _) => Verb::Ping,
+        _ => Verb::Statement,
+    }
+}
+
+/// Returns a statement without its comments, and its code in upper case, which also lacks the strings. Text in dollar quotes
+/// is usually code.
+fn split(statement: &str, dialect: Dialect) -> [String; 2] {
+    let (mut whole, mut code, mut rest) = (String::new(), String::new(), statement);
+    let is_mysql = dialect == Dialect::MySql;
+    let after = |text, end| str::split_once(text, end).map_or("", |(_, after)| after);
+    while let Some(first) = rest.chars().next() {
+        let others = &rest[first.len_utf8()..];
+        let (token, next) = match first {
+            '-' if others.starts_with('-') => (Token::Comment, after(others, "\n")),
+            '#' if is_mysql => (Token::Comment, after(others, "\n")),
+            '/' if others.starts_with('*') => (Token::Comment, after(&others[1..], "*/")),
+            '\'' | '"' if is_mysql => (Token::String, after_string(others, first, true)),
+            'E' | 'e' if others.starts_with('\'') && !code.ends_with(char::is_alphanumeric) => {
+                (Token::String, after_string(&others[1..], '\'', true))
+            }
+            '\'' => (Token::String, after_string(others, first, false)),
+            _ => (Token::Code, others),
+        };
+        whole.push_str(if token == Token::Comment { " " } else { &rest[..rest.len() - next.len()] });
+        code.push(if token == Token::Code { first.to_ascii_uppercase() } else { ' ' });
+        rest = next;
+    }
+    [whole, code]
+}
+
+/// Returns the text that follows the closing `quote` of a string.
+fn after_string(text: &str, quote: char, has_escapes: bool) -> &str {
+    let mut chars = text.chars();
+    while let Some(c) = chars.next() {
+        if c == '\\' && has_escapes || c == quote && chars.as_str().starts_with(quote) {
+            chars.next();
+        } else if c == quote {
+            break;
+        }
+    }
+    chars.as_str()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn operation(text: &str, dialect: Dialect) -> Operation {
+        Statement::new(text.as_bytes(), dialect).operation
+    }
+
+    #[test]
+    fn kind_has_no_values_and_no_comments() {
+        for (text, dialect) in [
+            ("-- don't\ninsert into \"t\" values ($1, 'a''b\\') /* it's */ returning id", Dialect::Postgres),
+            ("INSERT INTO t VALUES (E'a''\\'b', NULL, '--') RETURNING id", Dialect::Postgres),
+            ("# don't\nINSERT INTO `t` VALUES ('a\\'b', \"it's\", 7) RETURNING id", Dialect::MySql),
+        ] {
+            assert_eq!(operation(text, dialect).kind, "INSERT INTO T VALUES RETURNING ID", "{text}");
+        }
+    }
+
+    #[test]
+    fn only_code_controls_a_transaction() {
+        for (text, verb) in [
+            ("/* app */ commit;", Verb::Commit),
+            ("COMMIT PREPARED 'a'", Verb::Statement),
+            ("BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", Verb::Begin(Some(Isolation::Serializable))),
+            ("BEGIN -- not ISOLATION LEVEL SERIALIZABLE", Verb::Begin(None)),
+            ("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", Verb::Isolate(Isolation::Weaker)),
+        ] {
+            assert_eq!(operation(text, Dialect::Postgres).verb, verb, "{text}");
+        }
+    }
+}

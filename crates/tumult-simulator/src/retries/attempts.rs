@@ -1,0 +1,179 @@
+//! [`Attempts`]: the transactions that the disturbed request has ended, and those that repeat them.
+
+use std::time::Duration;
+
+use tumult_base::message::{Meaning, Message, Operation, Verb};
+use tumult_base::{Time, fixed_words, shortened, words};
+use tumult_runner::search::census::DisturbedRun;
+use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
+
+use super::generated::Masked;
+
+/// Maximum number of characters of a write in a finding.
+const SHOWN: usize = 100;
+
+/// The finished transactions between the machines of the disturbed request.
+pub(super) struct Traffic<'a> {
+    all: Vec<Transaction<'a>>,
+    /// Those of the undisturbed run.
+    usual: Vec<Transaction<'a>>,
+}
+
+/// Consecutive transactions of one connection, and their probable retries, which are consecutive too.
+pub(super) struct Attempts<'a> {
+    pub(super) first: Vec<&'a Transaction<'a>>,
+    pub(super) second: Vec<&'a Transaction<'a>>,
+    /// The first call since the fault on the connection of the retry.
+    pub(super) restart: &'a Call<'a>,
+    /// The time from the start of the first attempt to the end of the second.
+    pub(super) period: Duration,
+    /// How often the write occurs without and with the fault, if exactly one retry explains the difference.
+    pub(super) counts: Option<[usize; 2]>,
+    /// Whether it increments a counter whose value then names a key. A repetition only skips an ID.
+    pub(super) takes_id: bool,
+}
+
+type Pair<'a> = [&'a Transaction<'a>; 2];
+
+impl<'a> Traffic<'a> {
+    pub(super) fn of(run: &DisturbedRun<'a>) -> Self {
+        let route = |exchange: &Exchange| (exchange.sender, exchange.receiver);
+        let [all, usual] = [&run.listing.exchanges[..], run.usual].map(|exchanges| {
+            let mut found = transactions(exchanges);
+            found.retain(|transaction| {
+                transaction.has_ended()
+                    && route(&exchanges[transaction.end().exchanges[0]]) == route(&run.listing.exchanges[run.disturbed])
+                    && transaction.operations().any(|operation| operation.verb != Verb::Idempotent)
+            });
+            found
+        });
+        Self { all, usual }
+    }
+
+    pub(super) fn attempts(&self, run: &DisturbedRun<'_>) -> Vec<Attempts<'_>> {
+        let exchanges = &run.listing.exchanges;
+        let healed_at = run.listing.fault.as_ref().and_then(|fault| fault.healed_at).unwrap_or(Time::MAX);
+        // A periodic write merely occurs more often in a longer run, after its reply has arrived.
+        let may_be_retry = |later: &&Transaction<'_>| {
+            let start = later.calls[0].exchanges[0];
+            let has_reply =
+                later.connection == exchanges[run.disturbed].connection && exchanges[start].sent >= healed_at;
+            start > run.disturbed && !has_reply
+        };
+        let (mut later, mut pairs): (Vec<_>, Vec<Pair<'_>>) = (self.all.iter().filter(may_be_retry).collect(), vec![]);
+        for first in self.all.iter().filter(|first| first.end().exchanges[1] == run.disturbed) {
+            let mut alike: Vec<usize> = (0..later.len()).filter(|n| opening(later[*n]) == opening(first)).collect();
+            alike.sort_by_cached_key(|n| differences(first, later[*n]));
+            alike.dedup_by(|one, other| has_kinds_of(later[*one], later[*other]));
+            let is_extra = |n: &usize| {
+                let [usual, now] = self.count(|other| has_kinds_of(other, later[*n]));
+                now > usual || run.has_failed
+            };
+            if let Some(n) = alike.into_iter().find(is_extra) {
+                pairs.push([first, later.remove(n)]);
+            }
+        }
+        let follows = |[_, one]: &Pair<'_>, [_, next]: &Pair<'_>| {
+            one.connection == next.connection && one.end().number + 1 == next.calls[0].number
+        };
+        pairs.chunk_by(follows).map(|group| self.joined(run, group, &pairs)).collect()
+    }
+
+    /// Joins a `group` of all `pairs`.
+    fn joined<'s>(&'s self, run: &DisturbedRun<'_>, group: &[Pair<'s>], pairs: &[Pair<'s>]) -> Attempts<'s> {
+        let ([first, _], [_, retry]) = (group[0], group[group.len() - 1]);
+        let sent = |call: &Call<'_>| run.listing.exchanges[call.exchanges[1]].sent;
+        let of_connection = self.all.iter().filter(|other| other.connection == retry.connection);
+        let mut calls = of_connection.flat_map(|other| &other.calls).filter(|call| call.exchanges[0] > run.disturbed);
+        let counts_by = |is_like: fn(&Transaction<'_>, &Transaction<'_>) -> bool| {
+            let [usual, now] = self.count(|other| is_like(other, retry));
+            let retries = pairs.iter().filter(|[_, other]| is_like(other, retry)).count();
+            (usual > 0 && now == usual + retries).then_some([usual, now])
+        };
+        Attempts {
+            first: group.iter().map(|[first, _]| *first).collect(),
+            second: group.iter().map(|[_, second]| *second).collect(),
+            restart: calls.clone().next().expect("the retry has a call"),
+            period: sent(retry.end()) - sent(&first.calls[0]),
+            counts: counts_by(|one, other| one.operations().eq(other.operations()))
+                .or_else(|| counts_by(has_kinds_of))
+                .or_else(|| counts_by(|one, other| opening(one) == opening(other))),
+            takes_id: group.len() == 1 && calls.any(|later| uses_id(later, retry.end())),
+        }
+    }
+
+    /// Counts some transactions without and with the fault.
+    fn count(&self, is_counted: impl Fn(&Transaction<'_>) -> bool) -> [usize; 2] {
+        [&self.usual, &self.all].map(|all| all.iter().filter(|transaction| is_counted(transaction)).count())
+    }
+}
+
+impl Attempts<'_> {
+    /// Returns the operation of the first attempt that has most probably changed a `collection`.
+    pub(super) fn write(&self, collection: &str) -> String {
+        let rank = |(call, message): &(&Call<'_>, &Message)| {
+            let operation = message.operation()?;
+            Some((call.has_written(), operation.parts.iter().any(|part| part.contains(collection)), is_work(operation)))
+        };
+        let calls = self.first.iter().flat_map(|transaction| &transaction.calls);
+        let all = calls.flat_map(|call| call.request.iter().map(move |message| (call, *message)));
+        shortened(&all.rev().max_by_key(rank).expect("a call has a message").1.text, SHOWN)
+    }
+
+    /// Returns whether `others` begin their writes as the first attempt does, apart from generated values.
+    pub(super) fn is_first_among<'a>(&self, others: impl Iterator<Item = &'a Transaction<'a>>) -> bool {
+        let is_candidate = |other: &&Transaction<'_>| self.first.iter().any(|first| opening(first) == opening(other));
+        let others: Vec<Masked> = others.filter(is_candidate).map(|other| Masked::new(&first_write(other))).collect();
+        let mut own = self.first.iter().map(|first| Masked::new(&first_write(first)));
+        own.all(|own| others.iter().any(|other| own.is_like(other, self.period)))
+    }
+
+    pub(super) fn differ_only_in_numbers(&self) -> bool {
+        let mut pairs = self.first.iter().zip(&self.second);
+        pairs.all(|(first, second)| fixed_words(&first_write(first)).eq(fixed_words(&first_write(second))))
+    }
+}
+
+/// Returns whether an operation does more than control its transaction.
+const fn is_work(operation: &Operation) -> bool {
+    matches!(operation.verb, Verb::Statement | Verb::Procedure | Verb::Other)
+}
+
+/// Returns the kind of a transaction's first work. A retry can continue otherwise, as it sees the first attempt.
+fn opening<'a>(transaction: &Transaction<'a>) -> Option<&'a str> {
+    Some(&transaction.operations().min_by_key(|operation| !is_work(operation))?.kind)
+}
+
+fn has_kinds_of(one: &Transaction<'_>, other: &Transaction<'_>) -> bool {
+    one.operations().map(|operation| &operation.kind).eq(other.operations().map(|operation| &operation.kind))
+}
+
+/// Returns the text of the first call that has changed rows, or else of all. Later writes can contain its generated IDs.
+fn first_write(transaction: &Transaction<'_>) -> String {
+    let first = transaction.calls.iter().find(|call| call.has_written());
+    text(first.map_or(&transaction.calls[..], std::slice::from_ref))
+}
+
+fn text(calls: &[Call<'_>]) -> String {
+    let parts = calls.iter().flat_map(Call::operations).flat_map(|operation| &operation.parts);
+    parts.map(String::as_str).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns for each word of `first` whether `other` has another one. The least result belongs to the most similar.
+fn differences(first: &Transaction<'_>, other: &Transaction<'_>) -> Vec<bool> {
+    let (ours, theirs) = (text(&first.calls), text(&other.calls));
+    words(&ours).zip(words(&theirs)).map(|(our, their)| ours[our] != theirs[their]).collect()
+}
+
+/// Returns whether one of the next calls to Redis has the result of an `increment` in the name of another key.
+fn uses_id(later: &Call<'_>, increment: &Call<'_>) -> bool {
+    let is_next = (increment.number + 1..=increment.number + 2).contains(&later.number);
+    let parts = [increment, later].map(|call| call.operations().next().map_or(&[][..], |operation| &operation.parts));
+    let ([[name, counter, ..], [_, key, ..]], [Message { meaning: Meaning::Integer(id), .. }]) =
+        (parts, &increment.reply[..])
+    else {
+        return false;
+    };
+    let has_id = key.split(|c: char| !c.is_alphanumeric()).any(|word| word.parse() == Ok(*id));
+    is_next && name.to_ascii_uppercase().starts_with("INCR") && key != counter && has_id
+}

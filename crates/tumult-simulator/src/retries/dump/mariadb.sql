@@ -1,0 +1,22 @@
+-- Lists the columns of all tables. An automatic increment, and a reference to one, reads as `#`.
+WITH own AS (
+    SELECT table_schema, table_name, column_name, ordinal_position, data_type, extra,
+        concat('`', replace(column_name, '`', '``'), '`') AS quoted
+    FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+    WHERE table_schema NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')
+        AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
+), referring AS (
+    SELECT k.table_schema, k.table_name, k.column_name
+    FROM information_schema.key_column_usage k JOIN own ON (own.table_schema, own.table_name, own.column_name)
+        = (referenced_table_schema, referenced_table_name, referenced_column_name)
+    WHERE extra LIKE '%auto_increment%' AND k.table_schema NOT IN ('information_schema', 'performance_schema')
+)
+SELECT concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`'), table_name,
+    concat('concat(', quote(concat(column_name, '=')), ', ifnull(', CASE
+        WHEN extra LIKE '%auto_increment%' OR (table_schema, table_name, column_name) IN (SELECT * FROM referring)
+            THEN concat('if(', quoted, ' IS NULL, NULL, ''#'')')
+        WHEN data_type REGEXP 'blob|binary|bit' THEN concat('hex(', quoted, ')')
+        ELSE concat('cast(', quoted, ' AS char)')
+    END, ', ''NULL''))')
+FROM own
+ORDER BY table_schema, table_name, ordinal_position

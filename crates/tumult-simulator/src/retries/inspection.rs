@@ -1,0 +1,106 @@
+//! Asks for the data of a server at a call, and answers that question in the repeated run.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use tumult_base::{Effect, ProcessId, Time};
+use tumult_kernel::net::tcp::StreamId;
+use tumult_runner::search::census::DisturbedRun;
+use tumult_scenario::requests::{Call, Inspection, Listing, Transaction, transactions};
+use tumult_scenario::sim::SimInternals as _;
+use tumult_sim::{Sim, process};
+
+use super::dump::{self, Row};
+use crate::experiment_file::test_servers::TestServers;
+
+/// The time that a server gets beyond that of its original reply, because the repeated run draws other latencies.
+const MARGIN: Duration = Duration::from_millis(50);
+
+/// The rows, or the reason for which they are unknown.
+type Dump = Result<Vec<Row>, String>;
+
+/// Returns the data if the server never gets the commits of an `attempt`.
+pub(super) fn before(run: &DisturbedRun<'_>, attempt: &[&Transaction<'_>]) -> Dump {
+    let (first, last) = (attempt[0].end(), attempt[attempt.len() - 1].end());
+    dump_of(&repeat(run, [first, last], first.bytes().start))
+}
+
+/// Returns the data at the same time, if it gets them.
+pub(super) fn after(run: &DisturbedRun<'_>, attempt: &[&Transaction<'_>]) -> Dump {
+    let last = attempt[attempt.len() - 1];
+    let listing = repeat(run, [attempt[0].end(), last.end()], last.end().bytes().end);
+    let rows = dump_of(&listing)?;
+    let has_ended = transactions(&listing.exchanges).iter().any(|repeated| {
+        repeated.connection == last.connection && repeated.end().number == last.end().number && repeated.has_ended()
+    });
+    has_ended.then_some(rows).ok_or_else(|| "its effect is unknown, because it waits for another client".into())
+}
+
+pub(super) fn before_call(run: &DisturbedRun<'_>, call: &Call<'_>) -> Dump {
+    dump_of(&repeat(run, [call; 2], call.bytes().start))
+}
+
+/// Repeats a run for the time of some calls, in which the server gets only their connection, up to this length.
+fn repeat(run: &DisturbedRun<'_>, [first, last]: [&Call<'_>; 2], len: usize) -> Listing {
+    let [first, last] = [first.exchanges[0], last.exchanges[1]].map(|index| &run.listing.exchanges[index]);
+    (run.inspect)(Inspection {
+        from: Time::from_nanos(first.sent.as_nanos().saturating_sub(1)),
+        server: first.receiver,
+        connection: first.connection,
+        len: len as u64,
+        read_at: last.reply.as_ref().map_or(last.sent, |reply| reply.ended) + MARGIN,
+    })
+}
+
+fn dump_of(listing: &Listing) -> Dump {
+    let json = listing.inspected.as_ref().ok_or("the run has failed while the data of its server was read")?;
+    serde_json::from_str(json).expect("the format is our own")
+}
+
+/// Makes the inspection before which a run has paused. Returns `false` if it has none.
+pub(crate) fn inspect(sim: &mut Sim, servers: &TestServers) -> bool {
+    let Some((inspection, connections)) = sim.begin_inspection() else { return false };
+    sim.time_limit(inspection.read_at.since_start() + 2 * dump::TIMEOUT);
+    let result = Arc::new(OnceLock::<Dump>::new());
+    if let Some(login) = servers.login(&sim.name(ProcessId(inspection.server))).filter(dump::is_supported) {
+        isolate(sim, servers, inspection, &connections);
+        let shared = Arc::clone(&result);
+        let read =
+            move || _ = shared.set(dump::of(&login).map_err(|error| format!("reading the data failed: {error}")));
+        sim.process("tumult-inspector", process::program(read).shares_statics());
+        sim.run_until(|| result.get().is_some());
+    }
+    let dump = result.get_or_init(|| Err("only the data of PostgreSQL, MariaDB and Redis can be compared".into()));
+    sim.end_inspection(serde_json::to_string(dump).expect("rows are serializable"));
+    true
+}
+
+/// Lets the server work on one connection. It loses the others, and with them their locks and their waiting consumers.
+fn isolate(sim: &mut Sim, servers: &TestServers, inspection: Inspection, connections: &BTreeSet<(u32, StreamId)>) {
+    let Inspection { connection: own, len, read_at, .. } = inspection;
+    let run = std::rc::Rc::clone(sim.inner());
+    let abandon = |connection: StreamId| {
+        let world = &mut *run.world.borrow_mut();
+        world.net.streams(&mut world.core, |tcp, core| tcp.abandon(core, connection));
+    };
+    // A replica stays connected, because commits can wait for it.
+    let mut clients = sim.processes();
+    clients.retain(|process| !servers.is_server(&sim.name(*process)));
+    for &(client, other) in connections {
+        if other != own && clients.contains(&ProcessId(client)) {
+            abandon(other);
+        }
+    }
+    run.world.borrow_mut().net.tcp.common.tap.get_or_insert_default().cut = Some((own, len));
+    sim.run_until(|| {
+        let world = &mut *run.world.borrow_mut();
+        let written = world.net.streams(&mut world.core, |tcp, core| tcp.written(core, own));
+        written.is_none_or(|written| written >= len) || world.now() >= read_at
+    });
+    for client in clients {
+        run.world.borrow_mut().apply(&Effect::Pause(client));
+    }
+    sim.run_for(read_at.saturating_since(sim.now()));
+    abandon(own);
+}
