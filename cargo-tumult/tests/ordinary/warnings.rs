@@ -25,6 +25,14 @@ fn test_that_skips_itself_without_a_variable_warns() {
 }
 
 #[test]
+fn panic_of_a_thread_warns_whatever_the_name_of_the_test() {
+    let source = "#[test] fn survives_a_panic() { _ = std::thread::spawn(|| panic!()).join() }";
+    let (user, line) = (User::new("named panic"), "cargo tumult test --lib --seeds 1 --strict");
+    run_in(&user, "", source, line).has(1, &["allow `panics`"]);
+    run_in(&user, "", source, &format!("{line} --allow panics")).has(0, &["1 passed"]);
+}
+
+#[test]
 fn one_filter_of_several_that_matches_no_test_warns() {
     for (filters, code) in [("one two", 0), ("one tow", 1), ("one two tow --partition count:2/2", 1)] {
         let line = format!("cargo tumult test --seeds 1 --strict --message-format json {filters}");

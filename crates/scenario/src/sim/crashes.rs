@@ -12,14 +12,6 @@ use tumult_runtime::runtime::incidents::{Death, Manner, may_be_detached};
 /// The time that a server may take to react to a fault that has ended. After a longer fault, it may take as long as that lasted.
 const REACTION: Duration = Duration::from_secs(1);
 
-/// Returns whether the name of a plain test says that it lets threads panic on purpose.
-fn panics_on_purpose(test: &str) -> bool {
-    // The poison of a queue is no panic.
-    let test = test.replace("poison_message", "").replace("poison_pill", "");
-    let is_denied = |before: &str| ["no_", "not_", "never_", "without_"].iter().any(|word| before.ends_with(word));
-    ["panic", "poison", "unwind"].iter().any(|word| test.match_indices(word).any(|(at, _)| !is_denied(&test[..at])))
-}
-
 /// Returns whether a correct server may end like this after a fault with these times.
 fn can_follow(death: &Death, kind: FaultKind, start: Time, end: Option<Time>) -> bool {
     let is_soon = end.is_none_or(|end| death.at <= end + REACTION.max(end.saturating_since(start)));
@@ -122,7 +114,7 @@ impl Sim {
         let executables = self.run.executables.borrow();
         let (tests, panics) = (&executables.harness.tests, &executables.incidents.panics);
         // The tests of a group have been judged alone.
-        if tests.len() > 1 || tests.iter().any(|name| panics_on_purpose(name)) {
+        if tests.len() > 1 {
             return;
         }
         let (detached, caught): (Vec<_>, Vec<_>) = panics.iter().partition(|(_, stack)| {
@@ -212,11 +204,6 @@ pub(super) fn unexplained(what: &str) -> String {
 mod tests {
     use super::*;
     use FaultKind::{DiskBitRot, DiskFull, Partition, Pause, PowerLoss, Shutdown, Upgrade};
-
-    #[test]
-    fn name_of_a_test_can_announce_panics() {
-        assert_eq!(["survives_a_panic", "does_not_panic", "poison_pill"].map(panics_on_purpose), [true, false, false]);
-    }
 
     #[test]
     fn only_a_fitting_fault_at_a_fitting_time_excuses_a_crash() {
