@@ -6,7 +6,7 @@ use tumult_interpose::fork;
 use tumult_linux::inspection;
 use tumult_linux::remote::Remote as _;
 use tumult_runtime::runtime::executables::Limit;
-use tumult_runtime::runtime::{self, busy_thread};
+use tumult_runtime::runtime::{self, Cause, busy_thread};
 
 use crate::confinement::TICK;
 use crate::spins::Spin;
@@ -97,7 +97,7 @@ impl Thread {
         if computed >= abort.max(TICK) {
             inspection::note_loop(samples.usual_frames());
             inspection::note_failure(Limit::Watchdog(abort));
-            self.proxy.fail(describe(abort));
+            self.proxy.fail_with(Cause::Watchdog { message: describe(abort) });
         }
         if computed.checked_sub(warn.max(TICK)).is_some_and(|late| late < step) {
             // The place depends on real time, so the failure, which a replay compares, must not name it.

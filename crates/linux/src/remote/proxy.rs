@@ -343,8 +343,13 @@ impl Proxy {
 
     /// Fails the run.
     pub fn fail(&self, message: String) -> ! {
+        self.fail_with(Cause::Error { message })
+    }
+
+    /// Fails the run with this `cause`.
+    pub fn fail_with(&self, cause: Cause) -> ! {
         self.0.process.flush_streams();
-        runtime::current().fail(Cause::Error { message }, Some(self.0.process.id));
+        runtime::current().fail(cause, Some(self.0.process.id));
         self.0.stop()
     }
 }

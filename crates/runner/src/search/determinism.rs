@@ -13,7 +13,7 @@ use crate::report::RunView;
 use tumult_base::{Error, Kind};
 use tumult_interpose::fork::SLOWDOWN_MAX;
 use tumult_kernel::trace::TraceHash;
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
+use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of attempts to reproduce a difference with both runs recorded.
@@ -160,7 +160,7 @@ pub(super) fn interruption(failure: Option<&Failure>, killed_by: Option<i32>) ->
     let (failure, is_killed_from_outside) =
         (failure?, killed_by.is_some_and(|signal| OUTSIDE_SIGNALS.contains(&signal)));
     match &failure.cause {
-        cause if matches!(cause, Cause::Hung { .. }) || failure.is_at_watchdog() => Some(failure.cause.clone()),
+        Cause::Hung { .. } | Cause::Watchdog { .. } => Some(failure.cause.clone()),
         Cause::Crashed { how, .. } if is_killed_from_outside => Some(Cause::Simulator {
             what: format!(
                 "the run's process {how}, but not in another run of the same seed; unless the machine has run out of \
@@ -185,6 +185,14 @@ mod tests {
     use tumult_base::Time;
 
     use super::*;
+
+    #[test]
+    fn error_that_mentions_the_watchdog_is_no_interruption() {
+        let interrupts =
+            |cause| interruption(Some(&Failure { cause, at: tumult_base::Time::ZERO, process: None }), None).is_some();
+        assert!(interrupts(Cause::Watchdog { message: String::new() }));
+        assert!(!interrupts(Cause::Error { message: "TUMULT_WATCHDOG".into() }));
+    }
 
     #[test]
     fn only_a_signal_from_outside_counts_as_an_interruption() {

@@ -135,6 +135,11 @@ pub enum Cause {
         /// The last output of the process; may be empty.
         said: String,
     },
+    /// A thread of an executable reached the watchdog's limit of CPU time without a system call.
+    Watchdog {
+        /// The executable, the limit and the fix.
+        message: String,
+    },
 }
 
 /// The behaviour of a system that does not recover.
@@ -174,7 +179,7 @@ impl Failure {
             Cause::Panic { message, site } => return format!("panic {site} {}", normalised(message)),
             Cause::Undecided { .. } => ("undecided", ""),
             Cause::Unreachable { name, .. } => ("unreachable", name),
-            Cause::Error { message } => ("error", message),
+            Cause::Error { message } | Cause::Watchdog { message } => ("error", message),
             Cause::Ended { how } => ("ended", how),
             Cause::Deadlock { tasks } => {
                 let main = tasks.iter().filter(|task| task.process == process).find_map(TaskRow::wait_of_main_thread);
@@ -223,9 +228,6 @@ pub trait FailureInternals {
 
     /// Returns whether the system under test has failed, and not the test or the simulator.
     fn is_of_system(&self) -> bool;
-
-    /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
-    fn is_at_watchdog(&self) -> bool;
 
     /// Returns whether the same run can be expected to fail again in the same way. This is not so if something outside
     /// the run affected it, or if the simulation did not run.
@@ -276,10 +278,6 @@ impl FailureInternals for Failure {
         self.is_reproducible() && !matches!(self.cause, Cause::Simulator { .. } | Cause::Undecided { .. })
     }
 
-    fn is_at_watchdog(&self) -> bool {
-        matches!(&self.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"))
-    }
-
     fn is_reproducible(&self) -> bool {
         !matches!(
             self.cause,
@@ -316,7 +314,7 @@ impl fmt::Display for Failure {
                     None => write!(f, "panicked: {message}   {site}"),
                 }
             }
-            Cause::Error { message } => {
+            Cause::Error { message } | Cause::Watchdog { message } => {
                 write!(f, "{} returned an error: {message}", self.process.as_deref().unwrap_or("a process"))
             }
             Cause::Ended { how } => {

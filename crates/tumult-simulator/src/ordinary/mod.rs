@@ -29,13 +29,12 @@ use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
 use tumult_runner::text::visible;
 use tumult_sim::search::{Found, Summary};
-use tumult_sim::{Cause, Failure, Sim};
+use tumult_sim::{Cause, Sim};
 
 use crate::Ended;
 use crate::experiment_file::test_servers::option_for;
 use native::Native;
 use request::Request;
-use tumult_runtime::runtime::FailureInternals as _;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
 const NATIVE_LIMIT: Duration = Duration::from_secs(300);
@@ -144,7 +143,8 @@ fn name_needed_tests(census: &Census<'_>, request: &Request, judged: &mut Judged
 
 /// Returns whether a thread has reached the limit for a computation, and nothing else has gone wrong.
 fn computes_too_long(census: &Census<'_>) -> bool {
-    census.tally().failed + census.tally().broken == 0 && census.failures().any(Failure::is_at_watchdog)
+    census.tally().failed + census.tally().broken == 0
+        && census.failures().any(|it| matches!(it.cause, Cause::Watchdog { .. }))
 }
 
 /// Returns those of the variables with these `names` that `shrink` keeps.

@@ -29,16 +29,21 @@ impl Ending {
         let Some(failure) = failure else { return Self::Passed };
         match (&failure.cause, limit) {
             (Cause::Error { .. }, Some(Limit::Unsupported(what))) => Self::Unsupported(what),
-            (Cause::Error { .. }, Some(Limit::Watchdog(time))) => {
+            (Cause::Watchdog { .. }, Some(Limit::Watchdog(time))) => {
                 Self::Overran(format!("a thread without a system call for {time:?} (TUMULT_WATCHDOG sets the limit)"))
             }
             (Cause::Hung { patience, .. }, _) => {
                 Self::Overran(format!("a run of more than {patience:?} of real time (TUMULT_PATIENCE sets the limit)"))
             }
             // An executable returns no errors, and its crash does not end the process of the run.
-            (Cause::Error { .. } | Cause::Simulator { .. } | Cause::Crashed { .. } | Cause::Tainted { .. }, _) => {
-                Self::Broken
-            }
+            (
+                Cause::Error { .. }
+                | Cause::Watchdog { .. }
+                | Cause::Simulator { .. }
+                | Cause::Crashed { .. }
+                | Cause::Tainted { .. },
+                _,
+            ) => Self::Broken,
             (_, Some(Limit::Refused(what))) => Self::Failed { refused: Some(what) },
             _ => Self::Failed { refused: None },
         }

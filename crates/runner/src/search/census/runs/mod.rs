@@ -30,7 +30,7 @@ use crate::text::visible;
 pub use needs::Observation;
 use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, snapshots::Wanted};
+use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of failing seeds that suffice to estimate their share.
@@ -167,7 +167,7 @@ impl<'a> Census<'a> {
 
     fn needs_more_seeds(&self) -> bool {
         let is_at_limit =
-            |it: &&Failure| matches!(it.cause, Cause::TimeLimit { .. } | Cause::Hung { .. }) || it.is_at_watchdog();
+            |it: &&Failure| matches!(it.cause, Cause::TimeLimit { .. } | Cause::Hung { .. } | Cause::Watchdog { .. });
         self.repeated.is_none()
             && self.tally.failures() < FAILURES_MAX
             && (self.failures().filter(is_at_limit).count() as u64) < SLOW_FAILURES_MAX

@@ -135,6 +135,7 @@ mod tests {
             Cause::Unreachable { name: "never", site: text() },
             Cause::Panic { message: text(), site: text() },
             Cause::Error { message: text() },
+            Cause::Watchdog { message: text() },
             Cause::Ended { how: text() },
             Cause::Deadlock { tasks: tasks.clone() },
             Cause::Stall { polls: 7, tasks: tasks.clone() },
