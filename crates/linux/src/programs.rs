@@ -25,7 +25,7 @@ use tumult_base::{Error, ProcessId, VecMap};
 use tumult_interpose as interpose;
 use tumult_kernel::task::TaskId;
 use tumult_runtime::runtime::executables::ForeignStack;
-use tumult_runtime::runtime::{self, Locator, Run, StackFrame, ThreadRow};
+use tumult_runtime::runtime::{self, HELD_BY, Locator, MAIN_THREAD, Run, StackFrame, ThreadRow};
 
 /// The shared state of a run's hosted processes.
 #[derive(Debug, Default)]
@@ -100,7 +100,7 @@ impl Programs {
         }
         let next = self.numbers.borrow().entries().len() + 1;
         let number = *self.numbers.borrow_mut().get_or_insert(at, next);
-        let by = self.holder(thread, stack).map_or_else(String::new, |holder| format!(", held by {holder}"));
+        let by = self.holder(thread, stack).map_or_else(String::new, |holder| format!("{HELD_BY}{holder}"));
         format!("{what}, number {number}{by}")
     }
 
@@ -230,7 +230,7 @@ impl runtime::UnmodifiedPrograms for Programs {
 /// Returns the name of a thread in reports.
 pub(super) fn name_in_reports(thread: &Thread) -> String {
     let number = match thread.number {
-        0 => "main thread".to_owned(),
+        0 => MAIN_THREAD.to_owned(),
         n => format!("thread {n}"),
     };
     let name = thread.name.borrow();

@@ -54,7 +54,7 @@ pub use run::{
 };
 pub use stack_frames::stack_frames;
 pub use stop::Moment;
-pub use waits::{STUCK_TASK, TaskRow, ThreadRow, describe_waits};
+pub use waits::{HELD_BY, MAIN_THREAD, STUCK_TASK, TaskRow, ThreadRow, describe_waits};
 pub use waker::{stored, waiter};
 
 /// Prepares std and `tracing` in another image of the program, where their statics are as at program start: panics and

@@ -11,6 +11,10 @@ use super::{intern, is_own_client};
 const WAITS_MAX: usize = 40;
 /// The [`ThreadRow::name`] of an async task that has no waker.
 pub const STUCK_TASK: &str = "stuck task";
+/// The start of the [`ThreadRow::name`] of a process's first thread.
+pub const MAIN_THREAD: &str = "main thread";
+/// Precedes the holder of a lock in [`ThreadRow::waits_for`].
+pub const HELD_BY: &str = ", held by ";
 
 /// One task in the report of a stall, a deadlock or a time limit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +49,7 @@ pub struct ThreadRow {
 impl TaskRow {
     /// Returns the kind of object that a main thread waits for, without the details that only some runs collect.
     pub(super) fn wait_of_main_thread(&self) -> Option<&str> {
-        let thread = self.thread.as_ref().filter(|thread| thread.name.starts_with("main thread"))?;
+        let thread = self.thread.as_ref().filter(|thread| thread.name.starts_with(MAIN_THREAD))?;
         thread.waits_for.split(['(', ',']).next()
     }
 
@@ -57,7 +61,7 @@ impl TaskRow {
             && this.backtrace == that.backtrace
             && normalised(&this.waits_for) == normalised(&that.waits_for)
             // The holders of locks show who waits for whom.
-            && !this.waits_for.contains("held by")
+            && !this.waits_for.contains(HELD_BY)
     }
 }
 

@@ -8,7 +8,7 @@ use super::Sim;
 use tumult_base::{ProcessId, Time, VecMap};
 use tumult_kernel::net::{TcpFlags, TcpFlagsInternals as _};
 use tumult_kernel::trace::{Kind, Recording};
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, describe_waits};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, MAIN_THREAD, describe_waits};
 use tumult_runtime::task::threads_of;
 
 /// A server counts as stuck if it has left its clients without an answer for this long.
@@ -67,7 +67,8 @@ impl Sim {
         let children = self.run.programs.borrow().as_ref().map_or_else(Vec::new, |all| all.children(server));
         let mut rows = threads_of(&self.run, server);
         for thread in rows.iter_mut().filter_map(|row| row.thread.as_mut()) {
-            let is_main_of = |pid| thread.name.starts_with("main ") && thread.name.ends_with(&format!(" child {pid}"));
+            let is_main_of =
+                |pid| thread.name.starts_with(MAIN_THREAD) && thread.name.ends_with(&format!(" child {pid}"));
             if let Some((pid, command)) = children.iter().find(|(pid, _)| is_main_of(*pid)) {
                 thread.name = format!("child {pid} `{command}`");
             }
