@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 use serde_json::json;
+use tumult_base::judge::Problem;
 
 use crate::error::Error;
 use crate::output::print_styled;
@@ -29,6 +30,7 @@ pub(crate) fn print(
 ) -> Result<(), Error> {
     let tests = records.iter().map(|record| {
         let reasons = [record.verdict.as_ref().map(|it| &it.reason), record.signature.as_ref()];
+        let documented = |it: &Problem| json!({ "severity": it.severity, "name": it.name, "text": it.text });
         let problem = record.problems().first().filter(|_| record.is_failed()).map(|it| &it.text);
         json!({
             "type": "test",
@@ -43,7 +45,7 @@ pub(crate) fn print(
             "replay": replay(record),
             "report": record.report,
             "sections": record.failure.as_ref().map(|report| &report.sections),
-            "problems": record.problems(),
+            "problems": record.problems().iter().map(documented).collect::<Vec<_>>(),
             "covered": record.covered(),
         })
     });

@@ -131,8 +131,7 @@ fn problem_lines(summaries: &[Record]) -> Vec<String> {
     let (mut lines, mut waits) = (vec![], vec![]);
     for record in summaries {
         for problem in record.problems() {
-            let is_wait = problem.name.as_deref() == Some(NAME) && problem.text.starts_with("no timeout");
-            if is_wait { &mut waits } else { &mut lines }.push(problem_line(&record.full_name(), problem));
+            if problem.is_long_wait { &mut waits } else { &mut lines }.push(problem_line(&record.full_name(), problem));
         }
     }
     if let more @ 2.. = waits.len().saturating_sub(WAITS_MAX) {
@@ -328,13 +327,13 @@ pub(crate) mod tests {
 
     #[test]
     fn many_missing_timeouts_are_counted_but_hangs_are_listed() {
-        let warned = |text: &str| {
+        let warned = |text: &str, is_long_wait| {
             let name = Some("missing-timeouts".into());
-            let problems = vec![Problem { severity: Severity::Warning, name, text: text.into() }];
+            let problems = vec![Problem { severity: Severity::Warning, name, text: text.into(), is_long_wait }];
             Record { judgement: Some(Judgement { passes: true, problems, covered: String::new() }), ..summary().into() }
         };
-        let mut all = vec![warned("no timeout ends a wait"); 22];
-        all.push(warned("it hangs"));
+        let mut all = vec![warned("no timeout ends a wait", true); 22];
+        all.push(warned("it hangs", false));
         let text = notes(&all);
         assert!(text.lines().count() == 5 && text.contains("19 more tests") && text.contains("it hangs"), "{text}");
         assert_eq!(notes(&all[..4]).matches("no timeout ends").count(), 4);

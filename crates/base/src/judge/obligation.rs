@@ -135,6 +135,8 @@ obligations! {
     Command => EveryRun(Warning), Some("script-errors");
     /// A plain test gives up waiting for a very late reply.
     Timeout => EveryRun(Warning), Some("missing-timeouts");
+    /// A plain test ends after a fault at a request.
+    Termination => EveryRun(Warning), Some("missing-timeouts");
     /// The server can tell whether a retry has repeated a write.
     Retry => EveryRun(Warning), Some("unchecked-retries");
 

@@ -228,3 +228,9 @@ fn ledger_describes_only_the_misses_of_the_asked_obligation() {
     ledger.miss(Obligation::Task, "c", &|| "panicked".into());
     assert_eq!(ledger.misses(Obligation::Invariant).collect::<Vec<_>>(), ["lost"]);
 }
+
+#[test]
+fn hang_is_no_long_wait() {
+    let is_long_wait = |obligation| judge(&runs(obligation, "-"), Whole, false).problems[0].is_long_wait;
+    assert_eq!([Obligation::Timeout, Obligation::Termination].map(is_long_wait), [true, false]);
+}

@@ -90,7 +90,7 @@ impl Comparison {
                     .miss(Obligation::Search, "long", &|| "the test polls for too long for a request search".into());
             } else if own.as_ref().is_some_and(Failure::is_hang) {
                 run.ledger
-                    .miss(Obligation::Timeout, "hang", &|| format!("it hangs after `{}` at {request}", fault.what));
+                    .miss(Obligation::Termination, "", &|| format!("it hangs after `{}` at {request}", fault.what));
             } else if own.is_none() && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
                 run.ledger
                     .miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
