@@ -2,12 +2,13 @@
 //!
 //! Each declaration of a test creates an [`Obligation`]. A run records in a [`Ledger`] whether it met or missed each of them,
 //! ledgers add up across seeds and machines, and [`judge`] turns the sum into a [`Judgement`]. `plain` first classifies the
-//! seeds of a plain `#[test]` or a program.
+//! seeds of a plain `#[test]` or a program, and [`Ledger::fails_run`] decides which events fail a single run.
 //!
 //! *Must never* pass a test that has no run, or drop a missed obligation that the test has not allowed.
 
 mod allowance;
 mod covered;
+mod event;
 mod ledger;
 mod obligation;
 pub mod plain;
@@ -19,6 +20,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub use allowance::Allowance;
+pub use event::Event;
 use ledger::Entry;
 pub use ledger::Ledger;
 use obligation::Rule;

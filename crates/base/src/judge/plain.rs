@@ -158,6 +158,16 @@ pub fn classify(Observations { seeds, is_group, has_gap, native }: Observations)
     }
 }
 
+/// Classifies the failure of a request search, whose first run has passed. The failing run `is_disturbed` if it has a
+/// fault of the search, and `is_broken` if the simulator has failed.
+pub const fn classify_request_search(is_disturbed: bool, is_broken: bool) -> Finding {
+    match (is_disturbed, is_broken) {
+        (false, _) => Finding::Flaky,
+        (true, true) => Finding::Broken,
+        (true, false) => Finding::Fragile,
+    }
+}
+
 impl Finding {
     /// Returns the finding after the runs were checked and shrunk. A flaky test can pass its own seeds by luck, and fail only
     /// in a group whose failure `needs_one_test`.

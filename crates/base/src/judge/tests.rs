@@ -234,3 +234,29 @@ fn hang_is_no_long_wait() {
     let is_long_wait = |obligation| judge(&runs(obligation, "-"), Whole, false).problems[0].is_long_wait;
     assert_eq!([Obligation::Timeout, Obligation::Termination].map(is_long_wait), [true, false]);
 }
+
+#[test]
+fn event_fails_its_run_unless_it_is_expected_or_allowed() {
+    let skipped = |has_other_faults, is_expected| Event::SkippedFault { has_other_faults, is_expected };
+    for (event, name, expected) in [
+        (Event::Reproduction { is_symptom: true }, "violations", [false; 2]),
+        (Event::Reproduction { is_symptom: false }, "violations", [true; 2]),
+        (Event::Disturbance { is_broken: false }, "violations", [false; 2]),
+        (Event::Disturbance { is_broken: true }, "violations", [true; 2]),
+        (Event::Violation, "violations", [false, true]),
+        (Event::Crash, "crashes", [false, true]),
+        (skipped(false, false), "unused-faults", [false, true]),
+        (skipped(true, false), "unused-faults", [false; 2]),
+        (skipped(false, true), "unused-faults", [false; 2]),
+    ] {
+        let mut ledger = Ledger::default();
+        ledger.allow(format!("{name}: db").parse().unwrap());
+        assert_eq!(["db", "web"].map(|message| ledger.fails_run(event, message)), expected, "{event:?}");
+    }
+}
+
+#[test]
+fn only_a_disturbed_run_makes_a_test_fragile() {
+    let findings = [(true, false), (false, false), (true, true)].map(|it| plain::classify_request_search(it.0, it.1));
+    assert_eq!(findings, [Finding::Fragile, Finding::Flaky, Finding::Broken]);
+}

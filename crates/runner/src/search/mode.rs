@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Event, Obligation};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::invariant::{InvariantInfo, Violation};
 use tumult_scenario::sim::RunOutcome;
@@ -78,13 +78,14 @@ impl Symptoms {
 
     /// Lets a run pass that a symptom has ended, and adds the symptom to its violations. Another violation still fails it.
     pub(super) fn accept(self, outcome: &mut RunOutcome) {
-        if outcome.failure.as_ref().is_some_and(|failure| !self.match_failure(failure)) {
+        let event = outcome.failure.as_ref().map(|it| Event::Reproduction { is_symptom: self.match_failure(it) });
+        if event.is_some_and(|event| outcome.ledger.fails_run(event, "")) {
             return;
         }
         let ending = outcome.failure.take();
         if ending.is_some() {
             let mut others = outcome.violations.iter().filter(|it| !self.match_violation(it)).map(Failure::from);
-            outcome.failure = others.find(|it| !outcome.ledger.allows(Obligation::Invariant, &it.to_string()));
+            outcome.failure = others.find(|it| outcome.ledger.fails_run(Event::Violation, &it.to_string()));
             outcome.ledger.meet(Obligation::Symptoms, "", 1);
             if let Some(Failure { process: Some(name), cause: Cause::Panic { .. }, .. }) = &ending {
                 outcome.ledger.meet(Obligation::Witnesses, name, 1);

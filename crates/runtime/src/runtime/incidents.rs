@@ -55,6 +55,8 @@ pub struct Incidents {
     pub deaths: Vec<Death>,
     /// The machine whose exit status the test reads itself, so that only its children can crash.
     pub supervised: Option<ProcessId>,
+    /// The machines whose children are requests. The crash of such a child only fails its request.
+    pub requesters: Vec<ProcessId>,
     /// The description of each panic that has not ended its process, with the stack of its first occurrence.
     pub panics: BTreeMap<String, Option<Box<dyn ForeignStack>>>,
     /// The lines in which a shell or an interpreter has said that it could not run a command.

@@ -63,6 +63,9 @@ impl Sim {
         for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
                 Some(kind) => ledger.meet(Obligation::ExcusedCrashes, &format!("{what} after `{kind}`"), 1),
+                None if death.is_of_child && incidents.requesters.contains(&death.process) => {
+                    ledger.meet(Obligation::ExcusedCrashes, what, 1);
+                }
                 None => ledger.miss(Obligation::Server, what, &|| unexplained(what)),
             }
         }

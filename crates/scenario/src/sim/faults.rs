@@ -44,6 +44,8 @@ pub(super) struct Faults {
     offered: Vec<String>,
     /// The number of the first trigger that was drawn, if the test draws triggers itself.
     pub(super) first_drawn_trigger: Option<usize>,
+    /// Whether the test expects that some declared faults cannot be injected.
+    pub(super) may_be_skipped: bool,
     /// The results of [`Profile::named_kinds`].
     pub(super) named_kinds: Vec<(FaultKind, u64)>,
 }

@@ -73,6 +73,9 @@ pub trait SimInternals {
     /// Takes the journal of the experiment that has run, if any.
     fn take_journal(&mut self) -> Option<Journal>;
 
+    /// Allows the warnings about declared faults that could not be injected.
+    fn allow_skipped_faults(&mut self);
+
     /// Returns the surprises so far: the crashes, and then the skipped faults.
     fn surprises(&self) -> Vec<Surprise>;
 
@@ -160,6 +163,10 @@ impl SimInternals for Sim {
 
     fn take_journal(&mut self) -> Option<Journal> {
         self.results.journal.take().map(|journal| *journal)
+    }
+
+    fn allow_skipped_faults(&mut self) {
+        self.faults.may_be_skipped = true;
     }
 
     fn surprises(&self) -> Vec<Surprise> {

@@ -4,7 +4,7 @@ use super::Sim;
 use super::faults::Origin;
 use crate::fault::{Category, FaultKind, LIFTED, Outcome, What, When};
 use crate::verdict::RESTART;
-use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::judge::{Allowance, Ledger, Obligation};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, Successes};
 
@@ -169,6 +169,9 @@ impl Sim {
                 )
             });
         }
+        if self.faults.may_be_skipped && self.why_skipped(outcome).is_some() {
+            ledger.allow(Allowance::new(Obligation::Fault, &why()));
+        }
         ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &why);
         ledger.record(Obligation::FaultGroup, group, outcome.is_met(), &why);
         if let (What::PowerLoss(process), Some(at)) = (&fault.what, outcome.injected_at) {
@@ -191,28 +194,39 @@ impl Sim {
         }
     }
 
+    /// Returns why a fault was skipped, unless it has only waited in vain for its request or its point.
+    fn why_skipped<'a>(&self, outcome: &'a Outcome) -> Option<&'a str> {
+        outcome.skipped.as_deref().filter(|why| match &outcome.fault.when {
+            _ if outcome.injected_at.is_some() => false,
+            when if when.pattern().is_some() => *why != LIFTED,
+            When::On(point) => self.run.world.borrow().reached_points().iter().any(|name| name == point.name()),
+            When::At(_) => true,
+        })
+    }
+
     fn why_unmet(&self, outcome: &Outcome) -> String {
+        if let Some(why) = self.why_skipped(outcome) {
+            return format!("it was skipped: {why}");
+        }
         if let Some(pattern) = outcome.fault.when.pattern().filter(|_| outcome.injected_at.is_none()) {
-            let skipped = outcome.skipped.as_ref().filter(|why| *why != LIFTED);
-            return skipped.map_or_else(|| self.why_no_request(&pattern), |why| format!("it was skipped: {why}"));
+            return self.why_no_request(&pattern);
         }
         let world = self.run.world.borrow();
-        match (&outcome.fault.when, &outcome.skipped) {
+        match &outcome.fault.when {
             _ if outcome.injected_at.is_some() => {
                 "nothing that it affects was used while it lasted, or its limit was not reached".into()
             }
-            (When::On(point), _) if world.reached_points().iter().all(|name| name != point.name()) => {
+            When::On(point) if world.reached_points().iter().all(|name| name != point.name()) => {
                 let reached = match world.reached_points() {
                     [] => "no point was reached".to_owned(),
                     names => format!("the reached points are `{}`", names.join("`, `")),
                 };
                 format!("no process reached the point `{}` while the fault waited; {reached}", point.name())
             }
-            (_, Some(why)) => format!("it was skipped: {why}"),
-            (When::On(point), None) => {
+            When::On(point) => {
                 format!("the point `{}` was reached too rarely, or by other processes", point.name())
             }
-            (When::At(at), None) => format!("it is planned for {at}, but the run ended at {}", world.now()),
+            When::At(at) => format!("it is planned for {at}, but the run ended at {}", world.now()),
         }
     }
 

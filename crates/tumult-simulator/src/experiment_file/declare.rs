@@ -159,6 +159,7 @@ fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration, d
     let requests = client.setup.iter().chain([&client.request]).chain(&client.verify).chain(&client.effects);
     let commands = requests.filter_map(|request| request.command.as_ref());
     let process = x.process(name, commands.fold(program, |program, command| program.executable(&command.0[0])));
+    x.inner().executables.borrow_mut().incidents.requesters.push(process);
     x.disk(process, disk);
     for invariant in read_back::invariants(client) {
         x.at_end(*invariant, &results);

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use tumult_base::judge::{Allowance, Obligation};
+use tumult_base::judge::{Allowance, Event};
 use tumult_runtime::runtime::incidents::Death;
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Cause, Invariant, Sim, Surprise, Time, Verdict, violated};
@@ -27,39 +27,47 @@ pub(super) const AS_PLANNED: Invariant<Vec<String>> = Invariant {
 
 /// An entry of `allow`.
 #[derive(Debug, PartialEq)]
-pub(super) struct Allowed(Allowance);
+pub(super) enum Allowed {
+    SkippedFaults,
+    Problem(Allowance),
+}
 
 impl FromStr for Allowed {
     type Err = tumult_base::Error;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text == "skipped_faults" { "unused-faults: was skipped" } else { text }.parse().map(Self)
+        if text == "skipped_faults" { Ok(Self::SkippedFaults) } else { text.parse().map(Self::Problem) }
     }
 }
 
 /// Declares the problems that the file expects.
-pub(super) fn allow(sim: &Sim, definition: &Definition) {
-    sim.inner().with_ledger(|ledger| {
-        definition.allow.iter().for_each(|entry| ledger.allow(entry.0.0.clone()));
-        // The crash of a client's command is a failed request.
-        for (_, client) in definition.clients() {
-            ledger.allow(Allowance::new(Obligation::Server, &format!(" on {} ", client.name)));
+pub(super) fn allow(sim: &mut Sim, definition: &Definition) {
+    for entry in &definition.allow {
+        match &entry.0 {
+            Allowed::SkippedFaults => sim.allow_skipped_faults(),
+            Allowed::Problem(allowance) => sim.inner().with_ledger(|ledger| ledger.allow(allowance.clone())),
         }
-    });
+    }
+}
+
+fn fails_run(sim: &Sim, event: Event, message: &str) -> bool {
+    sim.inner().with_ledger(|ledger| ledger.fails_run(event, message))
 }
 
 /// Describes the surprises that the file does not allow, and the fix.
 pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let (mut lines, mut values) = (vec![], vec![]);
+    let skipped = Event::SkippedFault {
+        has_other_faults: definition.random_faults.is_some() || definition.search.is_some(),
+        is_expected: definition.allow.iter().any(|entry| entry.0 == Allowed::SkippedFaults),
+    };
     for surprise in sim.surprises() {
-        let (obligation, value) = match &surprise {
+        let (event, value) = match &surprise {
             Surprise::Crash { process, .. } if definition.machine_names().all(|name| name != process) => continue,
-            Surprise::Crash { .. } => (Obligation::Server, "crashes"),
-            // A drawn or searched fault can find its machine down, or take it down before a planned one.
-            _ if definition.random_faults.is_some() || definition.search.is_some() => continue,
-            _ => (Obligation::Fault, "skipped_faults"),
+            Surprise::Crash { .. } => (Event::Crash, "crashes"),
+            _ => (skipped, "skipped_faults"),
         };
-        if !sim.inner().allows(obligation, &surprise.to_string()) {
+        if fails_run(sim, event, &surprise.to_string()) {
             lines.push(surprise.to_string());
             values.push(value);
         }
@@ -76,10 +84,7 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
 pub(super) fn with_crash_first(sim: &Sim, (at, mut cause): (Time, Cause)) -> (Time, Cause) {
     let is_down = |death: &&Death| {
         let has_started_again = sim.inner().world.borrow().processes.get(death.process).since > death.at;
-        !death.is_of_child
-            && death.at <= at
-            && !has_started_again
-            && !sim.inner().allows(Obligation::Server, &death.what)
+        !death.is_of_child && death.at <= at && !has_started_again && fails_run(sim, Event::Crash, &death.what)
     };
     let deaths = sim.inner().executables.borrow().incidents.deaths.clone();
     if let (Cause::Violation { what, .. }, Some(death)) = (&mut cause, deaths.iter().find(is_down)) {

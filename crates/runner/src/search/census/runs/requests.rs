@@ -1,6 +1,7 @@
 //! Replaces the seeds of a census by a search of requests.
 
 use super::{Census, Ending, Finding};
+use tumult_base::judge::plain::classify_request_search;
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 
@@ -17,12 +18,8 @@ impl Census<'_> {
         }
         let found = self.search.run_all(&self.runner, self.begun);
         let is_disturbed = found.plan().is_some_and(|plan| plan.iter().any(PlannedFault::is_searched));
-        let finding = match Ending::of(found.failure(), None) {
-            _ if !is_disturbed => Finding::Flaky,
-            // The comparison has made the runs that reached a limit inconclusive.
-            Ending::Broken => Finding::Broken,
-            _ => Finding::Fragile,
-        };
+        // The comparison has made the runs that reached a limit inconclusive.
+        let finding = classify_request_search(is_disturbed, Ending::of(found.failure(), None) == Ending::Broken);
         (self.repeated, self.digests) = (Some(found), vec![]);
         Some(finding)
     }

@@ -13,7 +13,7 @@ use super::shape::main_message;
 use crate::search::census::Ending;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Event, Obligation};
 use tumult_base::message::{Meaning, Message, Session, Verb};
 use tumult_base::{Seed, Time, shortened};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
@@ -57,7 +57,9 @@ impl Comparison {
     pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
         let Some(fault) = config.plan.iter().flatten().find(|it| is_disturbance(it)) else { return };
         let ending = Ending::of(run.failure.as_ref(), run.executables.limit.clone());
-        if ending == Ending::Broken || matches!(run.failure, Some(Failure { cause: Cause::Setup { .. }, .. })) {
+        let is_broken =
+            ending == Ending::Broken || matches!(run.failure, Some(Failure { cause: Cause::Setup { .. }, .. }));
+        if run.ledger.fails_run(Event::Disturbance { is_broken }, "") {
             return;
         }
         let own = run.failure.take();
@@ -205,7 +207,7 @@ impl Violation {
         let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
         let finding = Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process };
         run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
-        if !run.ledger.allows(Obligation::Invariant, &finding.to_string()) {
+        if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
             run.failure.get_or_insert(finding);
         }
     }
