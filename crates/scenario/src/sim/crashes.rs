@@ -47,6 +47,40 @@ impl Sim {
         faults.iter().rfind(explains).map(|outcome| outcome.fault.what.kind())
     }
 
+    /// Describes a crash without an excuse.
+    pub(super) fn describe_crash(&self, death: &Death, faults: &[Outcome]) -> String {
+        self.failed_start(death, faults)
+            .unwrap_or_else(|| format!("{}, although no fault can explain that", death.what))
+    }
+
+    /// Describes a crash as a failed start, if a fault has ended the previous incarnation and this one was still starting.
+    pub(super) fn failed_start(&self, death: &Death, faults: &[Outcome]) -> Option<String> {
+        // Restarts have no conditions of readiness, so the first startup shows how long a start takes.
+        if death.is_of_child || death.at - death.since > self.ready_at().since_start() + REACTION {
+            return None;
+        }
+        let (name, world) = (self.name(death.process), self.run.world.borrow());
+        let previous = world
+            .processes
+            .ended_incarnations()
+            .iter()
+            .rfind(|it| it.process == death.process && it.from < death.since)?;
+        let hits = faults.iter().filter(|it| {
+            it.fault.what.processes().contains(&&name)
+                && it.injected_at.is_some_and(|at| (previous.from..=death.since).contains(&at))
+        });
+        let ends_server = |kind: FaultKind| {
+            matches!(kind.category(), Category::Termination)
+                && !matches!(kind, FaultKind::KillChild | FaultKind::SignalChild)
+        };
+        let last = hits.filter(|it| ends_server(it.fault.what.kind())).max_by_key(|it| it.injected_at)?;
+        Some(format!(
+            "{name} cannot start after the {}: {}",
+            last.fault.what.kind().verb().replace('-', " "),
+            death.what
+        ))
+    }
+
     pub(super) fn record_incidents(&self, ledger: &mut Ledger, faults: &[Outcome]) {
         let executables = self.run.executables.borrow();
         let incidents = &executables.incidents;
@@ -66,7 +100,7 @@ impl Sim {
                 None if death.is_of_child && incidents.requesters.contains(&death.process) => {
                     ledger.meet(Obligation::ExcusedCrashes, what, 1);
                 }
-                None => ledger.miss(Obligation::Server, what, &|| unexplained(what)),
+                None => ledger.miss(Obligation::Server, what, &|| self.describe_crash(death, faults)),
             }
         }
         if is_plain_test {
@@ -196,11 +230,6 @@ fn record_start_limit(ledger: &mut Ledger, name: &str, limit: Option<StartLimit>
 /// Records a problem that quotes a line of output. Lines that differ only in their numbers are one problem.
 fn record_line(ledger: &mut Ledger, obligation: Obligation, text: &str) {
     ledger.miss(obligation, &text.replace(|c: char| c.is_ascii_digit(), ""), &|| text.to_owned());
-}
-
-/// Describes a crash without an excuse.
-pub(super) fn unexplained(what: &str) -> String {
-    format!("{what}, although no fault can explain that")
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
 use tumult_kernel::net::tcp::StreamId;
+use tumult_runtime::runtime::incidents::Death;
 use tumult_runtime::runtime::{Cause, Failure, Run};
 use tumult_runtime::task::Until;
 
@@ -75,6 +76,9 @@ pub trait SimInternals {
 
     /// Allows the warnings about declared faults that could not be injected.
     fn allow_skipped_faults(&mut self);
+
+    /// Describes a crash, if it shows that a server cannot start after a fault.
+    fn describe_failed_start(&self, death: &Death) -> Option<String>;
 
     /// Returns the surprises so far: the crashes, and then the skipped faults.
     fn surprises(&self) -> Vec<Surprise>;
@@ -167,6 +171,10 @@ impl SimInternals for Sim {
 
     fn allow_skipped_faults(&mut self) {
         self.faults.may_be_skipped = true;
+    }
+
+    fn describe_failed_start(&self, death: &Death) -> Option<String> {
+        self.failed_start(death, &self.fault_outcomes())
     }
 
     fn surprises(&self) -> Vec<Surprise> {

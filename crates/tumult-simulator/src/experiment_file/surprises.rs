@@ -74,21 +74,26 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     }
     values.dedup();
     lines.extend((!values.is_empty()).then(|| format!("if that is expected, write `allow = {values:?}`")));
-    if values.contains(&"crashes") && definition.machines.iter().any(|it| it.restart == Restart::No) {
+    let can_start = || deaths(sim).iter().all(|death| sim.describe_failed_start(death).is_none());
+    if values.contains(&"crashes") && can_start() && definition.machines.iter().any(|it| it.restart == Restart::No) {
         lines.push("if a supervisor restarts it in production, give its machine a `restart`".into());
     }
     lines
 }
 
+fn deaths(sim: &Sim) -> Vec<Death> {
+    sim.inner().executables.borrow().incidents.deaths.clone()
+}
+
 /// Begins a violation with the crash of a machine that was still down then. The ID stays, because pins depend on it.
 pub(super) fn with_crash_first(sim: &Sim, (at, mut cause): (Time, Cause)) -> (Time, Cause) {
+    let describe = |death: &Death| sim.describe_failed_start(death).unwrap_or_else(|| death.what.clone());
     let is_down = |death: &&Death| {
         let has_started_again = sim.inner().world.borrow().processes.get(death.process).since > death.at;
-        !death.is_of_child && death.at <= at && !has_started_again && fails_run(sim, Event::Crash, &death.what)
+        !death.is_of_child && death.at <= at && !has_started_again && fails_run(sim, Event::Crash, &describe(death))
     };
-    let deaths = sim.inner().executables.borrow().incidents.deaths.clone();
-    if let (Cause::Violation { what, .. }, Some(death)) = (&mut cause, deaths.iter().find(is_down)) {
-        what.insert_str(0, &format!("{} at {}, and stayed down\nthen ", death.what, death.at));
+    if let (Cause::Violation { what, .. }, Some(death)) = (&mut cause, deaths(sim).iter().find(is_down)) {
+        what.insert_str(0, &format!("{} at {}, and stayed down\nthen ", describe(death), death.at));
     }
     (at, cause)
 }

@@ -76,6 +76,22 @@ fn crash_and_skipped_fault_fail_unless_they_are_allowed() {
 }
 
 #[test]
+fn server_that_cannot_start_after_a_fault_is_reported_as_such() {
+    let run_with = |fault: &str, if_locked: &str| {
+        let script = format!("if ! mkdir /lock; then {if_locked}; fi; sync; sleep 999");
+        let web = format!("[[machines]]\nname = 'web'\ncommand = ['sh', '-c', {script:?}]");
+        run("failed-start.toml", experiment(&format!("faults = ['at 0s {fault} web for 100ms']"), &web), &[])
+    };
+    for (fault, name) in [("kill", "kill"), ("power-loss", "power loss")] {
+        let ran = run_with(fault, "exit 3");
+        ran.assert_fails_with(&[&format!("web cannot start after the {name}: web ended by exit(3)")]);
+        ran.assert_lacks(&["no fault can explain", "supervisor"]);
+    }
+    run_with("kill", "sleep 1.7; exit 3").assert_fails_with(&["web ended by exit(3), although no fault"]);
+    run_with("kill", "true").journal(0);
+}
+
+#[test]
 fn run_has_the_same_trace_with_the_server_at_another_path() {
     let folder = format!("/tmp/tumult-store-{}", std::process::id());
     let trace = |folder: &str| {
