@@ -25,6 +25,17 @@ fn test_that_skips_itself_without_a_variable_warns() {
 }
 
 #[test]
+fn variable_that_only_changes_the_luck_of_a_flaky_test_is_not_blamed() {
+    // A quarter of the seeds fail only with the variable.
+    let source = r#"use std::hash::{BuildHasher, RandomState};
+        fn toss() { assert_eq!(RandomState::new().hash_one(std::env::var("COIN").is_ok()) % 2, 0) }"#;
+    let tests: Vec<String> = (0..8).map(|n| format!("#[test] fn toss_{n}() {{ toss() }}")).collect();
+    let line = "COIN=x cargo tumult test --lib --seeds 1 --no-native --no-vary all";
+    let ran = run_in(&User::new("flaky variable"), "", &format!("{source}{}", tests.concat()), line);
+    assert!(ran.text.contains(" passed") && !ran.text.contains("is withheld"), "{}", ran.text);
+}
+
+#[test]
 fn panic_of_a_thread_warns_whatever_the_name_of_the_test() {
     let source = "#[test] fn survives_a_panic() { _ = std::thread::spawn(|| panic!()).join() }";
     let (user, line) = (User::new("named panic"), "cargo tumult test --lib --seeds 1 --strict");

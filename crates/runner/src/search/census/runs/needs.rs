@@ -20,6 +20,8 @@ const SEEDS_PER_SET: u64 = 6;
 const SEEDS_ALONE: u64 = 64;
 /// Number of further seeds that must pass without stalls, before stalls count as the cause of a failure.
 const SEEDS_WITHOUT_STALLS: u64 = 16;
+/// Number of further seeds that must agree, before a variation counts as the cause of a failure.
+const CONFIRMING_SEEDS: u64 = 4;
 /// A run counts as hung only if its limit of real time is this many times the time of a passing run.
 const HANG_FACTOR: u32 = 10;
 /// The same for a passing run with stalls, whose threads do not poll meanwhile.
@@ -91,14 +93,17 @@ impl Census<'_> {
         if !offered.is_empty() && passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
     }
 
-    /// Returns the fewest of the `offered` variations with which the first seed fails, although it has passed without them.
+    /// Returns the fewest of the `offered` variations with which several seeds fail, although they pass without them.
     pub fn fails_with(&self, offered: Vec<Variation>) -> Vec<Variation> {
         let Some((_, first)) = self.digests.first() else { return vec![] };
         let usual = without_stalls(variations(first));
-        let mut fails = |part: &[Variation]| {
-            matches!(self.run_varied(first.seed, &[&usual, part].concat()).0, Ending::Failed { .. })
+        let fails = |n: u64, part: &[Variation]| {
+            let seed = Seed(first.seed.0.wrapping_add(n));
+            matches!(self.run_varied(seed, &[&usual, part].concat()).0, Ending::Failed { .. })
         };
-        if !offered.is_empty() && fails(&offered) && !fails(&[]) { ddmin(offered, &mut fails) } else { vec![] }
+        // Any variation can change the random numbers of a run, and so make one seed of a flaky test fail.
+        let is_cause = !offered.is_empty() && (0..=CONFIRMING_SEEDS).all(|n| fails(n, &offered) && !fails(n, &[]));
+        if is_cause { ddmin(offered, &mut |part| fails(0, part)) } else { vec![] }
     }
 
     /// Repeats the first failing seed, to see what it looks for.
