@@ -8,11 +8,12 @@
 #
 # Everything goes into target/servers, or into the folder that SERVERS_FOLDER names. Packages of Debian are only unpacked
 # there, so no service starts. Python, Node and Java are installed only if the system has none.
+# `drivers` is a Python environment with database drivers. Run it as `$(readlink FOLDER/python-with-drivers)`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/common/shell.sh
 
-ALL=(postgres redis etcd mariadb nats nginx go python node java)
+ALL=(postgres redis etcd mariadb nats nginx go python node java drivers)
 folder=$(realpath --canonicalize-missing "${SERVERS_FOLDER:-target/servers}")
 mkdir -p "$folder/bin"
 
@@ -83,6 +84,12 @@ for name in "${@:-${ALL[@]}}"; do
     python) unless_in_system python3 python 3.11 ;;
     node) unless_in_system node nodejs 20 ;;
     java) unless_in_system java openjdk 17 javac ;;
+    drivers)
+      drivers=(asyncpg 0.32.0 pymysql 1.2.4 redis 8.2.1 async-timeout 5.0.1)
+      # With SOURCE_DATE_EPOCH, bytecode is validated by hash instead of file time, so simulated runs do not recompile it.
+      python=$(SOURCE_DATE_EPOCH=1 CARGO_TARGET_DIR=$folder scripts/python.sh "${drivers[@]}")
+      ln -sf "$python" "$folder/bin/python-with-drivers"
+      ;;
     *)
       echo "error: there is no server or tool \`$name\`: choose from ${ALL[*]} mysql; the first three can have a version" >&2
       exit 2

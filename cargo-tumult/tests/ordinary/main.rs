@@ -11,6 +11,7 @@ mod migrations;
 mod options;
 mod programs;
 mod requests;
+mod retries;
 mod secrets;
 mod servers;
 mod starts;
