@@ -31,8 +31,8 @@ struct Redis {
 enum Value {
     /// A primary keeps the connection to a new replica alive with these.
     EmptyLine,
-    /// It has too many lists to be parsed.
-    Huge,
+    /// It has too many lists, or the parser rejects it, as it does a set of maps.
+    Unparsed,
     Resp2(Frame2),
     Resp3(Frame3),
 }
@@ -62,7 +62,7 @@ impl Protocol for Redis {
         let words = match &value {
             Value::EmptyLine => return Some(Message::new(len, "an empty line", Meaning::Other)),
             Value::Resp2(Frame2::Array(words)) if side == Side::Client => return Some(self.request(len, words)),
-            Value::Huge => format!("[{len} bytes]"),
+            Value::Unparsed => format!("[{len} bytes]"),
             Value::Resp2(frame) => value2(frame),
             Value::Resp3(frame) => value3(frame),
         };
@@ -171,11 +171,19 @@ fn message(bytes: &[u8], is_client: bool, scan: &mut Scan) -> Option<(usize, Val
             let (len, aggregates) = measure(bytes, scan)?;
             let value = bytes.get(..len)?;
             if aggregates > AGGREGATES_MAX {
-                return Some((len, Value::Huge));
+                return Some((len, Value::Unparsed));
             }
             match resp2::decode::decode(value) {
                 Ok(frame) => Some((len, Value::Resp2(frame?.0))),
-                Err(_) => Some((len, Value::Resp3(resp3::decode::complete::decode(value).ok()??.0))),
+                Err(_) => match resp3::decode::complete::decode(value) {
+                    Ok(frame) => Some((len, Value::Resp3(frame?.0))),
+                    Err(_) if is_client => None,
+                    // An error can quote a binary argument, but the parsers require UTF-8.
+                    Err(_) if value[0] == b'-' => {
+                        Some((len, Value::Resp2(Frame2::Error(text(value[1..].trim_ascii_end())))))
+                    }
+                    Err(_) => (aggregates > 0).then_some((len, Value::Unparsed)),
+                },
             }
         }
     }
@@ -277,6 +285,14 @@ mod tests {
             assert_eq!(crate::calls(client, server.concat().as_bytes()), ["012", "011-2"]);
         }
         assert_eq!(crate::calls(b"LRANGE a 0 1\r\n", b"*1\r\n$7\r\nmessage\r\n"), ["0", "0"]);
+    }
+
+    #[test]
+    fn reply_that_the_parser_rejects_does_not_hide_later_replies() {
+        let client = b"PING\r\nCOMMAND\r\nX \xff\r\nINCR n\r\n";
+        let server = b"+PONG\r\n~1\r\n%1\r\n+a\r\n:1\r\n-ERR '\xff'\r\n:1\r\n";
+        assert_eq!(words(client, server)[1], ["PONG", "[16 bytes]", "error ERR '·'", "1"]);
+        assert_eq!(crate::calls(client, server), ["0123", "0123"]);
     }
 
     #[test]
