@@ -82,13 +82,15 @@ fn split(statement: &str, dialect: Dialect) -> [String; 2] {
                 (Token::String, after_string(&others[1..], '\'', true))
             }
             '\'' => (Token::String, after_string(others, first, false)),
+            '"' | '`' => (Token::Code, after_string(others, first, false)),
             _ => (Token::Code, others),
         };
-        whole.push_str(if token == Token::Comment { " " } else { &rest[..rest.len() - next.len()] });
-        code.push(if token == Token::Code { first.to_ascii_uppercase() } else { ' ' });
+        let source = &rest[..rest.len() - next.len()];
+        whole.push_str(if token == Token::Comment { " " } else { source });
+        code.push_str(if token == Token::Code { source } else { " " });
         rest = next;
     }
-    [whole, code]
+    [whole, code.to_ascii_uppercase()]
 }
 
 /// Returns the text that follows the closing `quote` of a string.
@@ -120,6 +122,17 @@ mod tests {
             ("# don't\nINSERT INTO `t` VALUES ('a\\'b', \"it's\", 7) RETURNING id", Dialect::MySql),
         ] {
             assert_eq!(operation(text, dialect).kind, "INSERT INTO T VALUES RETURNING ID", "{text}");
+        }
+    }
+
+    #[test]
+    fn quoted_name_begins_no_string_and_no_comment() {
+        for (text, dialect) in [
+            ("UPDATE \"x's\" SET \"y--z\" = 'value'", Dialect::Postgres),
+            ("UPDATE `x's` SET `y#z` = 'value'", Dialect::MySql),
+        ] {
+            let operation = operation(text, dialect);
+            assert_eq!([&operation.kind, &operation.parts[0]], ["UPDATE X S SET Y Z", text]);
         }
     }
 
