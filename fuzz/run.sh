@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes one target, or all of them, for the given number of seconds each: fuzz/run.sh 300 [token|plan|journal|history]
+# Fuzzes one target, or all of them, for the given number of seconds each: fuzz/run.sh 300 [TARGET]
 #
 # This is equivalent to `cargo fuzz run -s none TARGET` but does not need `cargo fuzz`: without a sanitizer, the same
 # flags work on a stable toolchain, and a C++ compiler builds libfuzzer.
@@ -14,10 +14,12 @@ found="${CARGO_TARGET_DIR:-target}/fuzz-found"
 flags="--cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4"
 flags+=" -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table"
 flags+=" -Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1"
+features=parsers
+case ${2:-} in databases | services) features= ;; esac
 # With `--target`, RUSTFLAGS do not apply to build scripts.
-RUSTFLAGS="$flags" cargo build --release --target "$host" --bins
+RUSTFLAGS="$flags" cargo build --release --target "$host" --bins --no-default-features --features "$features"
 
-for target in ${2:-token plan journal history}; do
+for target in ${2:-token plan journal history databases services}; do
   mkdir -p "$found/$target"
   "${CARGO_TARGET_DIR:-target}/$host/release/$target" "$found/$target" "corpus/$target" \
     -max_total_time="$seconds" -dict="$target.dict" -artifact_prefix="$found/$target-" -timeout=10 -rss_limit_mb=2048 \
