@@ -137,7 +137,7 @@ fn draw(seed: u64, server: &str, is_idempotent: bool) -> Value {
     let [is_pipelined, in_transaction, is_bound, other_encoding, is_split] =
         [(); 5].map(|()| *stream.choose(&[false, true]).unwrap());
     // Small offsets split the header of a message.
-    let cuts = [8, 1000].map(|limit| *stream.choose(&Vec::from_iter(1..limit)).unwrap());
+    let cuts = [8, 1000].map(|limit| *stream.choose(&(1..limit).collect::<Vec<_>>()).unwrap());
     json!({
         "server": server,
         "write": write,
