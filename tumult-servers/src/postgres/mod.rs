@@ -231,11 +231,12 @@ impl Postgres {
             .args(["--no-sync", "--wal-segsize=1"]);
         let mut server = self.configure(run(executable)).prepare(initdb);
         let shell = self.configure(run("/bin/sh".into()).read_only(tools.join("..")));
-        // ICU accepts any name, so a typo would silently select its default order.
+        // ICU accepts any name, so a typo would silently select its default order. Names with options (`-u-`) are not
+        // in the catalogue.
         let icu = self.locale.iter().filter(|name| name.ends_with("-x-icu") && !name.contains("-u-"));
         let check = icu.map(|name| format!("SELECT '' COLLATE {}", quoted(name)));
-        let login = check.chain(self.login.commands()).map(Migration::Text);
-        let first: Vec<_> = login.chain(self.preparation.first.clone()).collect();
+        let own = check.chain(self.login.commands()).map(Migration::Text);
+        let first: Vec<_> = own.chain(self.preparation.first.clone()).collect();
         if !first.is_empty() {
             server = server.prepare(migrations::step(shell.clone(), &tools, &first));
         }

@@ -35,10 +35,10 @@ pub(super) struct FailureMode {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Guard {
     /// A replacement command.
-    command: Option<Words>,
+    pub(super) command: Option<Words>,
     /// Environment variables to add or override.
     #[serde(default)]
-    env: BTreeMap<String, String>,
+    pub(super) env: BTreeMap<String, String>,
 }
 
 /// Checks that a failure mode has exactly one state, and that no other file has a guard.

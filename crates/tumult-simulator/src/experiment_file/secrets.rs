@@ -24,7 +24,9 @@ impl Secrets {
         let mut commands: Vec<&Words> =
             definition.servers.iter().filter_map(|server| server.migrate.as_ref()).collect();
         for machine in &definition.machines {
-            values.extend(machine.env.iter().flat_map(|(name, value)| in_variable(name, value)));
+            let variables = machine.env.iter().chain(machine.guard.iter().flat_map(|guard| &guard.env));
+            commands.extend(machine.guard.iter().filter_map(|guard| guard.command.as_ref()));
+            values.extend(variables.flat_map(|(name, value)| in_variable(name, value)));
             commands.extend([&machine.command].into_iter().chain(&machine.upgrade).chain(&machine.prepare));
             commands.extend(machine.ready.iter().filter_map(|ready| ready.command.as_ref()));
         }
