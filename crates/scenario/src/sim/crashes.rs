@@ -48,9 +48,8 @@ impl Sim {
     }
 
     /// Describes a crash without an excuse.
-    pub(super) fn describe_crash(&self, death: &Death, faults: &[Outcome]) -> String {
-        self.failed_start(death, faults)
-            .unwrap_or_else(|| format!("{}, although no fault can explain that", death.what))
+    fn describe_crash(&self, death: &Death, faults: &[Outcome]) -> String {
+        self.failed_start(death, faults).unwrap_or_else(|| unexplained(&death.what))
     }
 
     /// Describes a crash as a failed start, if a fault has ended the previous incarnation and this one was still starting.
@@ -230,6 +229,10 @@ fn record_start_limit(ledger: &mut Ledger, name: &str, limit: Option<StartLimit>
 /// Records a problem that quotes a line of output. Lines that differ only in their numbers are one problem.
 fn record_line(ledger: &mut Ledger, obligation: Obligation, text: &str) {
     ledger.miss(obligation, &text.replace(|c: char| c.is_ascii_digit(), ""), &|| text.to_owned());
+}
+
+pub(super) fn unexplained(what: &str) -> String {
+    format!("{what}, although no fault can explain that")
 }
 
 #[cfg(test)]

@@ -67,8 +67,11 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
             Surprise::Crash { .. } => (Event::Crash, "crashes"),
             _ => (skipped, "skipped_faults"),
         };
-        if fails_run(sim, event, &surprise.to_string()) {
-            lines.push(surprise.to_string());
+        let is_it = |death: &&Death| matches!(&surprise, Surprise::Crash { at, what, .. } if (at, what) == (&death.at, &death.what));
+        let failed_start = deaths(sim).iter().find(is_it).and_then(|death| sim.describe_failed_start(death));
+        let line = failed_start.unwrap_or_else(|| surprise.to_string());
+        if fails_run(sim, event, &line) {
+            lines.push(line);
             values.push(value);
         }
     }
