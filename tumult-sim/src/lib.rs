@@ -145,7 +145,7 @@ pub use tumult_scenario::{buggify, reachable, sometimes, unreachable, violated};
 #[doc(inline)]
 pub use tumult_scenario::{experiments::Experiment, fault::Fault};
 
-// Registered here, so that the feature does not change the build of the other parts.
+// Registered here, so that the feature does not change the build of the parts below the runner.
 #[cfg(feature = "protocols")]
 #[linkme::distributed_slice(tumult_scenario::requests::DECODERS)]
 static DECODER: fn() -> tumult_protocols::Decode = tumult_protocols::decoder;

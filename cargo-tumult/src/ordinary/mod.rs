@@ -192,7 +192,8 @@ fn conclude(
     varied: &str,
     search: &args::Search,
 ) -> Result<ExitCode, Error> {
-    let (varied, unit) = if search.kind.is_some() { (results::OF_REQUESTS, "run") } else { (varied, "seed") };
+    let checked = search.kind.is_some().then(|| results::of_requests(records));
+    let (varied, unit) = checked.as_deref().map_or((varied, "seed"), |checked| (checked, "run"));
     let (has_failed, error) = (records.iter().any(Record::is_failed), nothing_simulated(records));
     match search.message_format {
         Format::Json => messages::print(records, &Record::replay, &BTreeSet::new(), !has_failed && error.is_none())?,

@@ -1,5 +1,6 @@
 //! Formats the results of a suite: one line for each test that did not pass, and a closing line.
 
+use tumult_base::judge::Obligation;
 use tumult_base::shortened;
 use tumult_runner::search::census::{Finding, Tally};
 
@@ -15,8 +16,15 @@ use crate::table::{columns, notes};
 const REASON_LEN_MAX: usize = 100;
 
 /// Takes the place of [`varied`] in a search of requests.
-pub(super) const OF_REQUESTS: &str = "checked: duplicate writes (PostgreSQL, Redis), open transactions (PostgreSQL), timeouts\n\
-                                      not checked: the tests' own results under faults, ignored errors, mixed-up replies, scripts";
+pub(super) fn of_requests(records: &[Record]) -> String {
+    let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
+    let retries: u64 = ledgers.flat_map(|ledger| ledger.counts(Obligation::Retry)).map(|(_, met)| met).sum();
+    format!(
+        "checked: {} (PostgreSQL, MariaDB, Redis), open transactions (PostgreSQL), timeouts\n\
+         not checked: the tests' own results under faults, ignored errors, mixed-up replies",
+        count(retries, "retried write")
+    )
+}
 
 /// Returns the table of the tests that did not pass, the most urgent first.
 pub(crate) fn table(records: &[Record]) -> String {

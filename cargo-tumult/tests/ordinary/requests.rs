@@ -23,9 +23,10 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     let retried = |command: &str| {
         search(&user, "--server redis", &format!("timeout 1 $CLI {command} || {{ sleep 3; $CLI {command}; }}"))
     };
-    retried("set n 1").has(0, &["1 passed", "not checked: "]);
+    retried("set n 1").has(0, &["1 passed", "checked: 3 retried writes", "not checked: "]);
     let found = retried("incr n");
     found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
+    found.has(1, &["A writes `n`, and B writes it again"]);
     user.run(found.line("REPLAY ")).has(1, &["DUPLICATE"]);
     user.run(found.pin()).has(0, &["pinned in "]);
     retried("incr n").has(1, &[", pinned in "]);
@@ -91,18 +92,18 @@ fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
 }
 
 #[test]
-fn retried_update_of_any_form_is_a_finding_if_the_test_notices_it() {
+fn retried_update_is_judged_by_the_data_that_it_changes() {
     let user = User::new("requests update");
     let setting = |value: &str| search_write(&user, &format!("update t set n = {value}"));
     setting("greatest(n, 1)").has(0, &["1 passed"]);
-    setting("coalesce(n, 0) + 1").has(1, &["coalesce(n, 0) + 1` ran twice"]);
+    setting("coalesce(n, 0) + 1").has(1, &["coalesce(n, 0) + 1` took effect", "from (n=1) to (n=2)"]);
 }
 
 #[test]
 fn reply_in_pieces_is_lost_after_its_commit() {
     // The server sends the notice of the first statement at once, and would abort if it could not send the rows.
     let write = "drop table if exists u; select pg_sleep(0.1); select generate_series(1, 2000); update t set n = n + 1";
-    search_write(&User::new("requests pieces"), write).has(1, &["ran twice", "ReadyForQuery"]);
+    search_write(&User::new("requests pieces"), write).has(1, &["took effect 2 times", "ReadyForQuery"]);
 }
 
 #[test]
@@ -110,4 +111,28 @@ fn each_repeated_write_is_a_cause_of_its_own() {
     let script = "for key in sent paid; do $CLI incr $key || $CLI incr $key; done";
     search(&User::new("requests causes"), "--server redis", script)
         .has(1, &["cause 2 of 2", "`incr sent` took effect", "`incr paid` took effect"]);
+}
+
+#[test]
+fn effect_of_a_trigger_counts_although_the_test_cleans_up() {
+    let user = User::new("requests trigger");
+    let logging = |change: &str| {
+        let body = format!(r"\$\$ begin update log set {change}; return null; end \$\$");
+        let script = format!(
+            r#"$CLI -c "create table t (n int); create table log as select 0 as n, now() as at;
+            create function f() returns trigger language plpgsql as {body}; create trigger g after update on t execute function f()";
+            $CLI -c "update t set n = 1" || $CLI -c "update t set n = 1"; $CLI -c "drop table log""#
+        );
+        search(&user, "--server postgres", &script)
+    };
+    logging("at = now()").has(0, &["checked: 1 retried write "]);
+    logging("n = n + 1").has(1, &["the retry changed `log` from (n=1) to (n=2)"]);
+}
+
+#[test]
+fn retry_that_cannot_be_checked_fails_a_strict_test() {
+    let script = r#"$CLI -c "create table t as select generate_series(0, 50000) as n";
+        $CLI -c "insert into t values (1)" || $CLI -c "insert into t values (1)""#;
+    search(&User::new("requests unchecked"), "--server postgres --strict --allow missing-timeouts", script)
+        .has(1, &["was sent again, but", "unchecked-retries"]);
 }

@@ -64,6 +64,8 @@ pub struct Operation {
     pub parts: Vec<String>,
     /// Its class.
     pub verb: Verb,
+    /// The tables, keys or paths that it asks to change. Reports choose their lines by them; no verdict may depend on them.
+    pub targets: Vec<String>,
 }
 
 /// The class of an operation. It never tells whether data has changed, which only the server knows.
@@ -77,6 +79,8 @@ pub enum Verb {
     IsolateSession(Isolation),
     /// It commits a transaction.
     Commit,
+    /// It undoes a whole transaction.
+    Rollback,
     /// An SQL query without data, with which a pool checks a connection.
     Ping,
     /// Any other SQL statement.

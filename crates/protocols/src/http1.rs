@@ -73,9 +73,10 @@ impl Http1 {
 
 /// Returns the meaning of a request in any version of HTTP.
 pub(crate) fn request(method: &str, path: &str, body: &[u8]) -> Meaning {
-    let is_idempotent = ["GET", "HEAD", "OPTIONS", "PUT", "DELETE"].contains(&method);
+    let is_safe = ["GET", "HEAD", "OPTIONS"].contains(&method);
+    let verb = if is_safe || ["PUT", "DELETE"].contains(&method) { Verb::Idempotent } else { Verb::Other };
     let (target, parts) = (path.split('?').next().unwrap_or_default(), vec![format!("{method} {path}"), text(body)]);
-    operation(method, target, parts, if is_idempotent { Verb::Idempotent } else { Verb::Other })
+    operation(method, target, parts, verb, Vec::from_iter((!is_safe).then(|| target.into())))
 }
 
 /// The length of a body in its stream, if its end is known, and the pieces of its contents.

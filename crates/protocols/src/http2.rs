@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use loona_hpack::Decoder;
-use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
+use tumult_base::message::{Meaning, Message, Session, Verb};
 
 use crate::{Protocol, Rest, Side, http1, number, text};
 
@@ -160,7 +160,7 @@ impl Direction {
         let shown = [value(":method"), value(":path"), value(":status"), status, value("grpc-message")];
         let meaning = match &shown {
             [_, Some(path), ..] if self.grpc.contains_key(&stream) => {
-                Meaning::Operation(Operation { kind: path.clone(), parts: vec![path.clone()], verb: Verb::Procedure })
+                crate::operation(path, "", vec![path.clone()], Verb::Procedure, vec![path.clone()])
             }
             [Some(method), Some(path), ..] => http1::request(method, path, &[]),
             [_, _, Some(code), ..] if code.starts_with('5') => Meaning::Error,

@@ -144,10 +144,10 @@ fn text(bytes: &[u8]) -> String {
     line + if bytes.len() > SHOWN { "…" } else { "" }
 }
 
-/// Returns the meaning of an operation with this `name` on a `target`, such as a key or a path, whose IDs are values.
-fn operation(name: &str, target: &str, parts: Vec<String>, verb: Verb) -> Meaning {
-    let kind: Vec<&str> = [name].into_iter().chain(fixed_words(target)).collect();
-    Meaning::Operation(Operation { kind: kind.join(" "), parts, verb })
+/// Returns an operation with this `name` on an `object`, such as a key or a path, whose IDs are values.
+fn operation(name: &str, object: &str, parts: Vec<String>, verb: Verb, targets: Vec<String>) -> Meaning {
+    let kind: Vec<&str> = [name].into_iter().chain(fixed_words(object)).collect();
+    Meaning::Operation(Operation { kind: kind.join(" "), parts, verb, targets })
 }
 
 #[cfg(test)]

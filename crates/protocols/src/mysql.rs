@@ -129,7 +129,8 @@ impl MySql {
         };
         let has_attributes = self.capabilities & QUERY_ATTRIBUTES != 0;
         let prepared = (kind == PREPARE).then(|| Statement::new(rest, Dialect::MySql));
-        let unknown = |name: &str| (name.to_owned(), operation(name, "", vec![name.into(), text(rest)], Verb::Other));
+        let unknown =
+            |name: &str| (name.to_owned(), operation(name, "", vec![name.into(), text(rest)], Verb::Other, vec![]));
         let (words, meaning) = match kind {
             QUERY => {
                 let sql = rest.strip_prefix(b"\0\x01").filter(|_| has_attributes).unwrap_or(rest);

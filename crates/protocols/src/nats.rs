@@ -40,7 +40,13 @@ impl Protocol for Nats {
                 if is_delivery {
                     return Some(self.delivery(len, subject, words));
                 }
-                let meaning = operation("PUB", subject, vec![format!("PUB {subject}"), payload], Verb::Other);
+                let meaning = operation(
+                    "PUB",
+                    subject,
+                    vec![format!("PUB {subject}"), payload],
+                    Verb::Other,
+                    vec![subject.into()],
+                );
                 Message { call: inbox.map(|inbox| self.new_call(inbox)), ..Message::new(len, words, meaning) }
             }
             _ => return None,

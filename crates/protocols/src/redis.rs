@@ -13,6 +13,8 @@ use crate::{Protocol, Rest, Side, operation, text};
 const SHOWN: usize = 64;
 /// Maximum number of lists and maps in a message that is shown. The parsers are recursive, so this limits their stack.
 const AGGREGATES_MAX: usize = 100;
+/// The verbs in the names of the commands that change their first key.
+const CHANGES: &str = "SET ADD PUSH POP INCR DECR DEL REM MOVE APPEND INSERT TRIM EXPIRE UNLINK RENAME STORE ACK";
 
 #[derive(Default)]
 struct Redis {
@@ -85,12 +87,16 @@ impl Redis {
             }
             "AUTH" | "HELLO" | "CLIENT" => Meaning::Setup,
             "QUIT" => Meaning::Goodbye,
-            "MULTI" => operation(&name, "", parts, Verb::Begin(None)),
-            "EXEC" => operation(&name, "", parts, Verb::Commit),
+            "MULTI" => operation(&name, "", parts, Verb::Begin(None), vec![]),
+            "EXEC" => operation(&name, "", parts, Verb::Commit, vec![]),
+            "DISCARD" => operation(&name, "", parts, Verb::Rollback, vec![]),
             // A client may send a script once, and later only its hash.
             "EVAL" => script(&sha1_smol::Sha1::from(source).digest().to_string(), &parts),
             "EVALSHA" => script(&first.to_ascii_lowercase(), &parts),
-            _ => operation(&name, &first, parts, Verb::Other),
+            _ => {
+                let target = CHANGES.split(' ').any(|verb| name.contains(verb)).then(|| first.clone());
+                operation(&name, &first, parts, Verb::Other, Vec::from_iter(target))
+            }
         };
         let call = Some(self.answered + self.unanswered.len());
         // The server confirms each channel.
@@ -154,7 +160,8 @@ impl Value {
 /// Returns the meaning of a command that runs the script with this `hash`.
 fn script(hash: &str, command: &[String]) -> Meaning {
     let parts = [hash.to_owned()].into_iter().chain(command.iter().skip(2).cloned());
-    operation(hash, "", parts.collect(), Verb::Other)
+    let keys = command.get(2).and_then(|count| count.parse().ok()).unwrap_or(0);
+    operation(hash, "", parts.collect(), Verb::Other, command.iter().skip(3).take(keys).cloned().collect())
 }
 
 /// Returns the length and the value of the first message.

@@ -33,7 +33,8 @@ impl Statement {
             fixed_words(&code).filter(|word| !["NULL", "TRUE", "FALSE"].contains(word)).collect();
         words.dedup();
         let pieces: Vec<&[u8]> = bytes.split(u8::is_ascii_whitespace).filter(|piece| !piece.is_empty()).collect();
-        let operation = Operation { kind: words.join(" "), parts: vec![whole], verb: verb(&words) };
+        let operation =
+            Operation { kind: words.join(" "), parts: vec![whole], verb: verb(&words), targets: targets(&code) };
         Self { operation, line: text(&pieces.join(&b' ')) }
     }
 
@@ -58,11 +59,27 @@ fn verb(words: &[&str]) -> Verb {
     match (words, isolation) {
         (["BEGIN", ..] | ["START", "TRANSACTION", ..], _) => Verb::Begin(isolation),
         (["COMMIT" | "END"] | ["COMMIT" | "END", "WORK" | "TRANSACTION"], _) => Verb::Commit,
+        (["ROLLBACK" | "ABORT"] | ["ROLLBACK" | "ABORT", "WORK" | "TRANSACTION"], _) => Verb::Rollback,
         (["SET", "SESSION", "CHARACTERISTICS", ..], Some(level)) => Verb::IsolateSession(level),
         (["SET", ..], Some(level)) => Verb::Isolate(level),
         ([] | ["SELECT"], _) => Verb::Ping,
         _ => Verb::Statement,
     }
+}
+
+/// Returns the tables that the `code` of a statement writes to, in lower case and without their schemas.
+fn targets(code: &str) -> Vec<String> {
+    let unquoted = format!("_ {}", code.replace(['"', '`'], ""));
+    let words = unquoted.split(|c: char| !c.is_alphanumeric() && !"_.".contains(c));
+    let words: Vec<&str> = words.filter(|word| !["", "ONLY"].contains(word)).collect();
+    let table = |three: &[&str]| match three {
+        ["FOR" | "DO" | "KEY" | "ON" | "THEN", "UPDATE", _] => None,
+        [_, "INTO" | "UPDATE" | "COPY", name] | ["DELETE", "FROM", name] => {
+            Some(name.rsplit('.').next()?.to_lowercase())
+        }
+        _ => None,
+    };
+    words.windows(3).filter_map(table).collect()
 }
 
 /// Returns a statement without its comments, and its code in upper case, which also lacks the strings. Text in dollar quotes
@@ -137,9 +154,22 @@ mod tests {
     }
 
     #[test]
+    fn targets_are_the_written_tables() {
+        for (text, targets) in [
+            ("update only public.\"Job_list\" set a = 'into b'", "job_list"),
+            ("WITH x AS (DELETE FROM a RETURNING *) INSERT INTO b(n) TABLE x ON CONFLICT DO UPDATE SET n = 1", "a b"),
+            ("SELECT * FROM a FOR UPDATE SKIP LOCKED", ""),
+        ] {
+            assert_eq!(operation(text, Dialect::Postgres).targets.join(" "), targets, "{text}");
+        }
+    }
+
+    #[test]
     fn only_code_controls_a_transaction() {
         for (text, verb) in [
             ("/* app */ commit;", Verb::Commit),
+            ("ROLLBACK", Verb::Rollback),
+            ("ROLLBACK TO s1", Verb::Statement),
             ("COMMIT PREPARED 'a'", Verb::Statement),
             ("BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", Verb::Begin(Some(Isolation::Serializable))),
             ("BEGIN -- not ISOLATION LEVEL SERIALIZABLE", Verb::Begin(None)),

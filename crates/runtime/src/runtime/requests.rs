@@ -25,6 +25,6 @@ pub struct Request {
     pub begun: Time,
     /// The time of its reply or its failure.
     pub ended: Time,
-    /// Whether it has succeeded, and has had its effect.
+    /// Whether it has succeeded, and its effect has been verified.
     pub is_good: bool,
 }

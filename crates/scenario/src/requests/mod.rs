@@ -24,7 +24,7 @@ pub use log::{Exchange, Reply};
 pub use pairing::Pairing;
 pub use pattern::Pattern;
 pub use rejection::Rejection;
-pub use transactions::{Call, Transaction, transactions};
+pub use transactions::{Call, Transaction, transactions, transactions_of};
 use tumult_base::Time;
 use tumult_kernel::net::tcp::StreamId;
 use tumult_runtime::runtime::suspensions::Suspension;

@@ -23,7 +23,10 @@ pub enum Rejection {
 }
 
 impl Rejection {
-    /// Returns the error that one of `all` requests can get, or the reason for which it can get none.
+    /// Returns the error that one of `all` requests can get.
+    ///
+    /// # Errors
+    /// Says why it can get none.
     pub fn of(exchange: &Exchange, all: &[Exchange]) -> Result<Self, &'static str> {
         if exchange.is_http {
             return Ok(Self::Unavailable);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::Exchange;
-use tumult_base::message::{Meaning, Message, Operation, Session};
+use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
 use tumult_kernel::net::tcp::StreamId;
 
 /// A command with its own reply. In Postgres, it has all statements up to a `Sync`.
@@ -14,6 +14,8 @@ pub struct Call<'a> {
     pub number: usize,
     /// The indexes of the exchanges with its first and its last message.
     pub exchanges: [usize; 2],
+    /// The index of the one with the last message of its reply.
+    pub answered_in: Option<usize>,
     /// The messages of the client; at least one.
     pub request: Vec<&'a Message>,
     /// The messages of the server.
@@ -22,9 +24,9 @@ pub struct Call<'a> {
 
 /// The calls from one idle state of a session to the next. A savepoint does not end it, and it may have been rolled back.
 #[derive(Debug)]
-pub struct Transaction<'a> {
+pub struct Transaction<'a, C = StreamId> {
     /// Its connection.
-    pub connection: StreamId,
+    pub connection: C,
     /// At least one.
     pub calls: Vec<Call<'a>>,
 }
@@ -51,7 +53,7 @@ impl<'a> Call<'a> {
     }
 }
 
-impl<'a> Transaction<'a> {
+impl<'a, C> Transaction<'a, C> {
     /// Returns its last call.
     pub fn end(&self) -> &Call<'a> {
         &self.calls[self.calls.len() - 1]
@@ -62,6 +64,15 @@ impl<'a> Transaction<'a> {
         self.end().session() == Some(Session::Idle)
     }
 
+    /// Returns whether it has certainly not been committed.
+    pub fn is_undone(&self) -> bool {
+        let (end, earlier) = (self.end(), self.calls.iter().nth_back(1));
+        end.session().is_some_and(|session| session != Session::Idle)
+            || end.operations().any(|operation| operation.verb == Verb::Rollback)
+            || end.reply.iter().any(|message| message.meaning == Meaning::Error)
+            || earlier.and_then(Call::session) == Some(Session::InFailedTransaction)
+    }
+
     /// Returns its operations.
     pub fn operations(&self) -> impl Iterator<Item = &'a Operation> {
         self.calls.iter().flat_map(Call::operations)
@@ -70,9 +81,16 @@ impl<'a> Transaction<'a> {
 
 /// Returns the transactions of `all` exchanges, in the order in which their last calls were sent.
 pub fn transactions(all: &[Exchange]) -> Vec<Transaction<'_>> {
-    let mut transactions: Vec<Transaction<'_>> = vec![];
+    transactions_of(all.iter().map(|exchange| (exchange.connection, [&exchange.request, exchange.reply_parts()])))
+}
+
+/// The same for any sequence of connections, each with some messages of its client and of its server.
+pub fn transactions_of<'a, C: Copy + Ord>(
+    all: impl Iterator<Item = (C, [&'a [Message]; 2])>,
+) -> Vec<Transaction<'a, C>> {
+    let mut transactions: Vec<Transaction<'_, C>> = vec![];
     for ((connection, _), call) in calls(all) {
-        let is_open = |last: &&mut Transaction<'_>| {
+        let is_open = |last: &&mut Transaction<'_, C>| {
             last.connection == connection && last.end().session().is_some_and(|session| session != Session::Idle)
         };
         match transactions.last_mut().filter(is_open) {
@@ -84,18 +102,19 @@ pub fn transactions(all: &[Exchange]) -> Vec<Transaction<'_>> {
     transactions
 }
 
-fn calls(all: &[Exchange]) -> BTreeMap<(StreamId, usize), Call<'_>> {
+fn calls<'a, C: Copy + Ord>(all: impl Iterator<Item = (C, [&'a [Message]; 2])>) -> BTreeMap<(C, usize), Call<'a>> {
     let mut calls = BTreeMap::new();
-    for (index, exchange) in all.iter().enumerate() {
-        for message in &exchange.request {
+    for (index, (connection, [request, reply])) in all.enumerate() {
+        for message in request {
             let Some(number) = message.call else { continue };
-            let new = || Call { number, exchanges: [index; 2], request: vec![], reply: vec![] };
-            let call = calls.entry((exchange.connection, number)).or_insert_with(new);
+            let new = || Call { number, exchanges: [index; 2], answered_in: None, request: vec![], reply: vec![] };
+            let call = calls.entry((connection, number)).or_insert_with(new);
             call.exchanges[1] = index;
             call.request.push(message);
         }
-        for message in exchange.reply_parts() {
-            if let Some(call) = message.call.and_then(|number| calls.get_mut(&(exchange.connection, number))) {
+        for message in reply {
+            if let Some(call) = message.call.and_then(|number| calls.get_mut(&(connection, number))) {
+                call.answered_in = Some(index);
                 call.reply.push(message);
             }
         }

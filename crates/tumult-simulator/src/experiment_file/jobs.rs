@@ -105,9 +105,15 @@ impl Jobs<'_> {
         if found.is_empty() {
             read_back::try_unsent_request(self.results, "effects", &accepted[0], |it| self.has_effect(it));
         }
+        let checked = || accepted.iter().map(|(number, _)| *number).collect();
         Ok(found
             .into_iter()
-            .map(|(id, (what, requests))| Finding { id, text: self.describe(&requests, &what), requests })
+            .map(|(id, (what, requests))| Finding {
+                id,
+                text: self.describe(&requests, &what),
+                requests,
+                checked: checked(),
+            })
             .collect())
     }
 

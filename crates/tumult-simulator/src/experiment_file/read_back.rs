@@ -30,13 +30,17 @@ pub(super) struct Finding {
     /// The ID of the invariant.
     pub(super) id: &'static str,
     pub(super) text: String,
-    /// The request that the text names, and the others that may have the same defect.
+    /// The requests that have the defect, beginning with the one that the text names.
     pub(super) requests: Vec<u64>,
+    /// The requests that have been read back, with any result.
+    pub(super) checked: Vec<u64>,
 }
 
 impl Finding {
-    pub(super) fn new(invariant: Invariant<Results>, text: String, requests: &[Sent]) -> Self {
-        Self { id: invariant.info.id, text, requests: requests.iter().map(|(number, _)| *number).collect() }
+    /// Creates a finding about the last of the `checked` requests.
+    pub(super) fn new(invariant: Invariant<Results>, text: String, checked: &[Sent]) -> Self {
+        let checked: Vec<u64> = checked.iter().map(|(number, _)| *number).collect();
+        Self { id: invariant.info.id, text, requests: Vec::from_iter(checked.last().copied()), checked }
     }
 }
 
@@ -90,9 +94,10 @@ pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Res
     let findings = read_back.findings.as_ref()?;
     let failed = *findings.iter().find(|it| it.id == id)?.requests.first()?;
     let suspects: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.requests).collect();
+    let checked: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.checked).collect();
     let request = |ended: &Ended| {
         let number = ended.number?;
-        let is_good = ended.value.is_ok() && !suspects.contains(&number);
+        let is_good = checked.contains(&number) && !suspects.contains(&number);
         Some(Request { number, begun: ended.begun, ended: ended.at, is_good })
     };
     let all: Vec<Request> = ended.iter().filter_map(request).collect();

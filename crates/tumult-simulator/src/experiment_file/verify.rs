@@ -46,11 +46,11 @@ fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> 
             ask(sent).map_err(|_| {
                 let times = format!("it was repeated for {waited:.1?}, and {LAST_CHANCE:?} later");
                 let text = format!("request {number} of `{name}` has succeeded, but `verify` fails for it");
-                Finding::new(DATA, format!("{text}\n{error}\n{times}"), &due[n..])
+                Finding::new(DATA, format!("{text}\n{error}\n{times}"), &due[..=n])
             })?;
             let what = format!("`verify` failed for {waited:.1?}, but succeeded {LAST_CHANCE:?} later");
             let text = format!("request {number} of `{name}` is late: {what}\n{error}\n{FIX}");
-            late.push(Finding::new(LATE, text, &due[n..=n]));
+            late.push(Finding::new(LATE, text, &due[..=n]));
         }
         results.update(|results| results.read_back.done += 1);
     }
@@ -60,7 +60,7 @@ fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> 
             repeat(|| ask(sent), post).map_err(|error| {
                 let text =
                     format!("request {number} of `{name}` was verified, but fails `verify` {:?} later", settle.0);
-                Finding::new(DATA, format!("{text}\n{error}"), &due[n..])
+                Finding::new(DATA, format!("{text}\n{error}"), &due[..=n])
             })?;
             results.update(|results| results.read_back.done += 1);
         }

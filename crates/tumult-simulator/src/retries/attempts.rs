@@ -109,15 +109,19 @@ impl<'a> Traffic<'a> {
 }
 
 impl Attempts<'_> {
-    /// Returns the operation of the first attempt that has most probably changed a `collection`.
+    /// Returns the operations of the first attempt that have most probably changed a `collection`.
     pub(super) fn write(&self, collection: &str) -> String {
         let rank = |(call, message): &(&Call<'_>, &Message)| {
             let operation = message.operation()?;
-            Some((call.has_written(), operation.parts.iter().any(|part| part.contains(collection)), is_work(operation)))
+            let is_target = operation.targets.iter().any(|target| target.eq_ignore_ascii_case(collection));
+            Some((call.has_written(), is_target, !operation.targets.is_empty(), is_work(operation)))
         };
         let calls = self.first.iter().flat_map(|transaction| &transaction.calls);
         let all = calls.flat_map(|call| call.request.iter().map(move |message| (call, *message)));
-        shortened(&all.rev().max_by_key(rank).expect("a call has a message").1.text, SHOWN)
+        let best = all.clone().filter_map(|one| rank(&one)).max();
+        let mut texts: Vec<&str> = all.filter(|one| rank(one) == best).map(|(_, message)| &*message.text).collect();
+        texts.dedup();
+        shortened(&texts.join("; "), SHOWN)
     }
 
     /// Returns whether `others` begin their writes as the first attempt does, apart from generated values.

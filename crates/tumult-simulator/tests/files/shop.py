@@ -1,9 +1,11 @@
 """A web service and a worker with a queue in Redis. The IDs of its jobs are the numbers of later orders."""
 
 import io
+import queue
 import select
 import socket
 import sys
+import threading
 import time
 
 
@@ -69,6 +71,33 @@ def lookup() -> None:
                 client.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
             except AssertionError:
                 sys.excepthook(*sys.exc_info())
+
+
+def bank() -> None:
+    """Adds to a balance in a thread for each request. Each command takes the next connection of a pool."""
+    pool: queue.Queue[io.TextIOWrapper] = queue.Queue()
+
+    def pooled(command: str) -> str:
+        db = pool.get()
+        answer = ask(db, command)
+        pool.put(db)
+        return answer
+
+    def serve(client: socket.socket) -> None:
+        with client:
+            amount = int(client.recv(999).split()[1][1:])
+            pooled("INCR visits")
+            balance = int(pooled("GET balance"))
+            time.sleep(amount / 1000)
+            pooled(f"SET balance {balance + amount}")
+            client.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+
+    for _ in range(3):
+        pool.put(connect())
+    pooled("SET balance 0")
+    server = socket.create_server(("", 8000))
+    while True:
+        threading.Thread(target=serve, args=server.accept()[:1]).start()
 
 
 globals()[sys.argv[1]]()

@@ -55,7 +55,7 @@ fn machine_that_has_stopped_shows_its_habits_and_its_first_error() {
         " CHANGED worker, after the faults:",
         "no longer    worker -> db  BLMOVE",
         "first error  worker prints  IndexError",
-        "shop.py:17)",
+        "shop.py:19)",
     ]);
     found.assert_lacks(&["web, after the faults"]);
 }
@@ -92,8 +92,61 @@ fn slow_disk_is_not_blamed_for_a_short_write() {
 fn violated_query_shows_the_request_that_has_changed_its_data() {
     let check = "[[invariants]]\nid = 'INV_001'\ntitle = 'a'\nquery.redis = 'exists shipped:7'\nmax = 0";
     let found = shop_with("writer.toml", "worker", &["at 200ms pause worker for 100ms"], check);
-    found.assert_first_screen_has(&["GET job:9", "INCR shipped:7", "reply to exists shipped:7: 1"]);
-    found.assert_lacks(&["RPUSH", "INCR shipped:2"]);
+    found.assert_first_screen_has(&[
+        "A?  orders -> web",
+        "POST /orders/7 ",
+        "RPUSH jobs 9",
+        "GET job:9",
+        "INCR shipped:7",
+    ]);
+    found.assert_lacks(&["POST /orders/9 ", "INCR shipped:2"]);
+}
+
+#[test]
+fn lost_update_is_shown_under_its_requests_although_they_share_a_pool() {
+    let bank = |amounts: &[u32]| {
+        let client = |n: &u32| {
+            format!("{{ name = 'c{n}', every = '9s', request = {{ http = 'http://web:8000/{n}', method = 'POST' }} }}")
+        };
+        let text = format!(
+            "title = 'bank'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '1s', during = '1s' }}\n\
+             servers = [{{ name = 'db', kind = 'redis' }}]\nworkload = [{}]\n\
+             invariants = [{{ id = 'SUM', title = 'a', query.redis = 'strlen balance', equals = '3', holds = 'at-end' }}]\n\
+             [[machines]]\nname = 'web'\ncommand = 'python3 -S shop.py bank'\nready.port = 8000\n\
+             files = {{ '/shop.py' = '{}/tests/files/shop.py' }}",
+            amounts.iter().map(client).collect::<Vec<_>>().join(", "),
+            env!("CARGO_MANIFEST_DIR")
+        );
+        run("bank.toml", text, &[])
+    };
+    let found = bank(&[70, 30]);
+    let letters = |part: &str| -> String {
+        found
+            .report
+            .lines()
+            .filter(|line| line.contains(part))
+            .filter_map(|line| line.split_whitespace().nth(1))
+            .collect()
+    };
+    found.assert_first_screen_has(&["reads `balance`", "GET balance   => \"0\""]);
+    found.assert_lacks(&["visits", "strlen", "? marks"]);
+    assert_eq!(["SET balance 30", "SET balance 70"].map(letters), ["POST /30", "POST /70"].map(letters));
+    assert!(["AB", "BA"].contains(&&*letters("SET balance")), "{}", found.report);
+    bank(&[70]).assert_first_screen_has(&["the write to `balance`", "SET balance 70"]);
+}
+
+#[test]
+fn duplicate_row_is_explained_by_both_inserts() {
+    let insert = "request.sql = \"INSERT INTO seats SELECT 'ann' FROM pg_sleep(0.1) WHERE NOT EXISTS (TABLE seats)\"";
+    let text = format!(
+        "title = 'seats'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '1s', during = '1s' }}\n\
+         servers = [{{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE seats (guest text)' }}]\n\
+         workload = [{{ name = 'one', {insert} }}, {{ name = 'two', {insert} }}]\n\
+         invariants = [{{ id = 'ONCE', title = 'a', query.sql = 'SELECT count(*) FROM seats', max = 1 }}]"
+    );
+    let found = run("seats.toml", text, &[]);
+    found.assert_first_screen_has(&["A and B overlap", "one -> db  INSERT", "two -> db  INSERT"]);
+    found.assert_lacks(&["/dev/shm", "count(*)", "no rows"]);
 }
 
 #[test]

@@ -268,6 +268,8 @@ pub(super) fn is_meaningful(recording: &Recording, event: usize) -> bool {
         Kind::Process => r.b as u32 != 0 || r.a_low() > 0,
         Kind::Disk if r.b >> 63 == 1 => !is_ordinary_error(&r),
         Kind::Output => !r.bytes.is_empty(),
+        // Servers share their memory through these files.
+        Kind::Disk if recording.explanation(event).is_some_and(|path| path.starts_with("/dev/shm/")) => false,
         Kind::Disk => changes_disk(&r),
         Kind::Memory => r.a_low() >= 3,
         Kind::Cpu => r.a_low() == 3,

@@ -25,7 +25,8 @@ impl Traffic<'_> {
     /// Describes the machines that have not returned to their habits after the faults, and what a `story` leaves out.
     pub(crate) fn changes(&self, story: &Story) -> Vec<String> {
         let faults = || self.run.faults.iter();
-        let Some(first) = faults().filter_map(|it| it.injected_at).min() else { return vec![] };
+        let first = faults().filter_map(|it| it.injected_at).min();
+        let Some(first) = first.filter(|_| !self.run.executables.launched.is_empty()) else { return vec![] };
         let last = faults().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(first);
         let machines = (0..self.view.names.len() as u32).map(|machine| self.changes_of(machine, first, last));
         let changed = machines.chain([self.reuse(first)]).filter(|lines| !lines.is_empty()).take(MACHINES_MAX);

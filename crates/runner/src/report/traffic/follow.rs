@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::message::{KIND_WORDS, Message, fixed_words, is_value, words};
+use super::steps::Step;
 use super::{REACTION_MAX, Traffic};
 use tumult_runtime::runtime::requests::Requests;
 
@@ -15,8 +16,6 @@ use tumult_runtime::runtime::requests::Requests;
 const LONG_ID: usize = 12;
 /// A field needs the values of this many requests to count as theirs.
 const MATCHES_MIN: usize = 3;
-/// A server is taken to work for this long on a request that it never answers.
-const UNANSWERED: Duration = Duration::from_secs(1);
 
 /// A place in messages: their kind, the word before the value, and the number of values in between.
 type Field<'a> = (Vec<&'a str>, &'a str, usize);
@@ -51,8 +50,8 @@ struct Id<'a> {
 
 impl Traffic<'_> {
     /// Returns the path of each request.
-    pub(super) fn paths(&self, requests: &Requests) -> Vec<Path<'_>> {
-        let owners = self.owners(requests);
+    pub(super) fn paths(&self, requests: &Requests, steps: &[Step<'_>]) -> Vec<Path<'_>> {
+        let owners = self.owners(requests, steps);
         let mut paths = self.notable_direct_messages(requests, &owners);
         let direct = self.fields(&|n| matches!(owners[n], Owner::Request(_)));
         let sources: Vec<Vec<Id<'_>>> =
@@ -110,13 +109,12 @@ impl Traffic<'_> {
     }
 
     /// Returns the owner of each message.
-    fn owners(&self, requests: &Requests) -> Vec<Owner> {
+    fn owners(&self, requests: &Requests, steps: &[Step<'_>]) -> Vec<Owner> {
         let connections = self.connections_of(requests);
         let mut owners: Vec<Owner> = vec![];
-        // The requests with an owner that a server works on.
-        let mut open: Vec<(&Message, Owner)> = vec![];
+        let cause = |step: &Step<'_>| Some((step.request, steps[step.origin.parent?].request));
+        let causes: BTreeMap<usize, usize> = steps.iter().rev().filter_map(cause).collect();
         for (n, message) in self.messages.iter().enumerate() {
-            open.retain(|(it, _)| it.reply().map_or(message.at < it.at + UNANSWERED, |reply| n < reply));
             let owner = if let Some(request) = message.connection().and_then(|it| connections.get(&it)) {
                 Owner::Request(*request)
             } else if message.link.is_none() {
@@ -124,13 +122,10 @@ impl Traffic<'_> {
             } else if !message.is_request() {
                 message.request().map_or(Owner::Unknown, |request| owners[request])
             } else if self.run.executables.launched.contains(&message.from) {
-                self.served_by(message, &open, requests)
+                causes.get(&n).and_then(|cause| owners.get(*cause)).copied().unwrap_or(Owner::Unknown)
             } else {
                 Owner::Check
             };
-            open.extend(
-                (message.is_request() && !message.is_lost() && owner != Owner::Unknown).then_some((message, owner)),
-            );
             owners.push(owner);
         }
         owners
@@ -144,22 +139,8 @@ impl Traffic<'_> {
         recent.find(|(it, _)| it.involves(from)).is_some_and(|(_, owner)| *owner == Owner::Check)
     }
 
-    /// Returns the owner of the `open` request for which a server sends a message. Among several, the message has its
-    /// number, or comes from the thread that answers it, or else it is the next to be answered.
-    fn served_by(&self, message: &Message, open: &[(&Message, Owner)], requests: &Requests) -> Owner {
-        let recording = self.view.recording;
-        let thread = |it: &Message| Some(recording.get(recording.cause(it.event)?)?.a);
-        let rank = |(request, owner): &&(&Message, Owner)| {
-            let is_named = matches!(owner, Owner::Request(it) if message.has_number(requests.all[*it].number));
-            let has_thread = request.reply().is_some_and(|reply| thread(&self.messages[reply]) == thread(message));
-            (!is_named, !has_thread, request.reply().unwrap_or(usize::MAX))
-        };
-        let served = open.iter().filter(|(request, _)| request.from != message.from && request.involves(message.from));
-        served.min_by_key(rank).map_or(Owner::Unknown, |(_, owner)| *owner)
-    }
-
     /// Returns the index of the request for each connection: those that carry its number, or else the first one in its time.
-    fn connections_of(&self, requests: &Requests) -> BTreeMap<u64, usize> {
+    pub(super) fn connections_of(&self, requests: &Requests) -> BTreeMap<u64, usize> {
         let sent: Vec<&Message> =
             self.messages.iter().filter(|it| it.from == requests.client && it.is_request()).collect();
         let mut all = BTreeMap::new();

@@ -24,6 +24,10 @@ pub(super) struct Message {
     pub(super) link: Option<Link>,
     /// The messages of the protocol that were sent together; at least one.
     pub(super) parts: Vec<Part>,
+    /// The event at which each of them was sent.
+    pub(super) sends: Vec<usize>,
+    /// The events of all its segments, including those that only continue a part.
+    pub(super) segments: Vec<usize>,
     /// The frame of a stack that was printed with the line.
     pub(super) place: Option<String>,
     /// Equal for messages that differ only in their values, or in the numbers of their machines.
@@ -74,10 +78,6 @@ impl Message {
     /// Returns the index of its reply.
     pub(super) fn reply(&self) -> Option<usize> {
         self.link.as_ref()?.partner.filter(|_| self.is_request())
-    }
-
-    pub(super) fn has_word(&self, word: &str) -> bool {
-        self.words().any(|it| it == word)
     }
 
     /// Returns whether a word has this value, even with leading zeros.

@@ -1,20 +1,25 @@
 //! Explains a failure by the messages between the machines of an application, and by their output.
 //!
-//! - `read` takes each `message` from a recording.
-//! - `follow` finds those of each request, and `story` compares a failed request with a good one. If the failure names none,
-//!   `writers` finds the requests that have changed the checked data. Both stories consist of `rows`.
+//! - `read` takes each `message` from a recording. `steps` are their calls, and `origins` finds the request that caused each.
+//! - `follow` finds the messages of each request, and `story` compares a failed request with a good one.
+//! - For wrong data, `subject` finds what the check has read, `conflicts` the work that has written it, and `writers` shows
+//!   that. Both kinds of story consist of `rows`.
 //! - `changes`, `reuse` and `novelties` compare the traffic before and after the faults.
 //!
 //! *Must never* name an application or a library.
 
 mod changes;
+mod conflicts;
 mod follow;
 mod message;
 mod novelties;
+mod origins;
 mod read;
 mod reuse;
 mod rows;
+mod steps;
 mod story;
+mod subject;
 mod writers;
 
 use std::time::Duration;
@@ -23,6 +28,7 @@ use super::RunView;
 use message::Message;
 pub(crate) use story::Story;
 use tumult_base::Time;
+use tumult_scenario::requests::DECODERS;
 use tumult_scenario::sim::RunOutcome;
 
 /// A message is the direct consequence of another one within this time.
@@ -38,11 +44,10 @@ pub(crate) struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    /// Returns `None` unless the run is recorded, has executables, and has faults or a failed request.
+    /// Returns `None` unless the run is recorded, and has executables or decoders.
     pub(crate) fn of(run: &'a RunOutcome) -> Option<Self> {
-        let has_subject = run.executables.requests.is_some() || !run.faults.is_empty();
         // The constant lets other builds generate no code for this module.
-        if !cfg!(feature = "executables") || run.executables.launched.is_empty() || !has_subject {
+        if !cfg!(feature = "protocols") || run.executables.launched.is_empty() && DECODERS.is_empty() {
             return None;
         }
         let view = RunView { recording: run.recording.as_ref()?, names: &run.process_names };

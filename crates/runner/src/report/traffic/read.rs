@@ -110,6 +110,9 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
                 vec![Part { text: payload(r.bytes), ..Part::default() }]
             };
             if new.is_empty() || parts.is_empty() || r.a_high() == r.a_low() {
+                if let Some(last) = segments.last_mut() {
+                    last.segments.push(*event);
+                }
                 continue;
             }
             let attempts = sent[n..]
@@ -125,6 +128,8 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
                 at: r.at,
                 from: r.a_high(),
                 link: Some(link),
+                sends: vec![*event; parts.len()],
+                segments: vec![*event],
                 parts,
                 place: None,
                 kind: String::new(),
@@ -136,6 +141,8 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
         let continues = (next.from, next.is_lost()) == (first.from, first.is_lost()) && next.at <= first.at + BURST;
         if continues {
             first.parts.append(&mut next.parts);
+            first.sends.append(&mut next.sends);
+            first.segments.append(&mut next.segments);
         }
         continues
     });
@@ -159,6 +166,8 @@ fn output(recording: &Recording) -> Vec<Message> {
                 at: *at,
                 from,
                 link: None,
+                sends: vec![],
+                segments: vec![],
                 parts,
                 place: printed.place(),
                 kind: String::new(),

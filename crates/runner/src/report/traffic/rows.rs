@@ -1,18 +1,24 @@
 //! The lines of a story: messages with their fates, and faults.
 
-use super::message::Message;
+use std::collections::BTreeSet;
+
+use super::message::{Message, is_value, words};
 use super::{SLACK, Traffic, seconds};
 use tumult_base::Time;
+use tumult_kernel::disk::Action;
 use tumult_kernel::net::DropReasonInternals as _;
 use tumult_kernel::trace::{Kind, RecordInternals as _, RecordingInternals as _};
 use tumult_runtime::net::DropReason;
-use tumult_scenario::fault::Outcome;
+use tumult_scenario::fault::{Outcome, What};
+
+/// Maximum number of files in a row.
+const FILES_MAX: usize = 3;
 
 /// One line of a story.
 pub(super) struct Row {
     pub(super) at: Time,
-    who: String,
-    what: String,
+    pub(super) who: String,
+    pub(super) what: String,
 }
 
 impl Traffic<'_> {
@@ -44,7 +50,7 @@ impl Traffic<'_> {
     }
 
     /// Describes what has happened to a message or to its reply, if that is unusual.
-    fn fate(&self, message: &Message) -> Option<String> {
+    pub(super) fn fate(&self, message: &Message) -> Option<String> {
         let event = message.link.as_ref()?.end?;
         let end = self.view.recording.get(event)?;
         if message.is_lost() {
@@ -87,6 +93,29 @@ impl Traffic<'_> {
         let until = outcome.healed_at.filter(|end| *end > at).map(|end| format!(" until {}", seconds(end, 3)));
         let what = format!("{}{}{losses}", outcome.fault.what, until.unwrap_or_default());
         Some(Row { at, who: format!("fault {}", outcome.fault.id), what })
+    }
+
+    /// Lists the files that are named after a request, and that its server has written but not synced before a power loss.
+    pub(super) fn row_of_files(&self, request: &Message, outcome: &Outcome) -> Option<Row> {
+        let (What::PowerLoss(machine), server) = (&outcome.fault.what, request.link.as_ref()?.to) else { return None };
+        let is_own = |path: &str| {
+            words(path).map(|it| &path[it]).any(|it| is_value(it) && request.words().any(|word| word == it))
+        };
+        let (reply, mut unsynced) = (&self.messages[request.reply()?], BTreeSet::new());
+        let later = self.view.recording.iter().enumerate().skip(request.event);
+        let events = later.take_while(|(_, r)| Some(r.at) < outcome.injected_at).filter(|(_, r)| r.a_high() == server);
+        for (event, change) in events.filter_map(|(event, _)| Some((event, self.view.file_change(event)?))) {
+            let is_renamed = change.former.is_some_and(|former| unsynced.remove(&former));
+            if is_renamed || change.action == Action::Write && event < reply.event {
+                unsynced.insert(change.path);
+            } else if [Action::Sync, Action::RemoveFile].contains(&change.action) {
+                unsynced.remove(&change.path);
+            }
+        }
+        let paths: Vec<String> = unsynced.into_iter().filter(|path| is_own(path)).take(FILES_MAX).collect();
+        let what = format!("writes {}   ** not synced before the power loss **", paths.join(", "));
+        let row = Row { at: self.arrival(request)?, who: format!("{machine} disk"), what };
+        (!paths.is_empty() && machine == self.view.name(server)).then_some(row)
     }
 }
 

@@ -6,21 +6,22 @@ use std::time::Duration;
 use super::follow::Path;
 use super::message::Message;
 use super::rows::{Row, render};
+use super::steps::Step;
 use super::{REACTION_MAX, SLACK, Traffic};
 use tumult_runtime::runtime::requests::Requests;
-use tumult_scenario::fault::Outcome;
+use tumult_scenario::fault::{Outcome, What};
 
 /// Maximum number of messages of the failed request, and of the good one.
 const STEPS_MAX: usize = 13;
 const MISSING_MAX: usize = 3;
 
-/// The course of a failed request.
+/// The course of a failed request, or of wrong data.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Story {
     pub(crate) lines: Vec<String>,
     /// The events of these lines.
     pub(crate) events: Vec<usize>,
-    /// Whether it differs from a good request. Otherwise the cause lies elsewhere, as with a write that a disk loses.
+    /// Whether it shows what went wrong. Otherwise the cause lies elsewhere, as with a write that a disk loses.
     pub(crate) has_difference: bool,
     /// The IDs of the faults, the closest to the difference first.
     pub(crate) faults: Vec<String>,
@@ -46,17 +47,29 @@ impl Comparison {
 }
 
 impl Traffic<'_> {
-    /// Returns the story of the request that the failure names, or else of the data that its check has read.
+    /// Returns the story of the data that a check has read, unless a fault has diverted the request that the failure names.
     pub(crate) fn story(&self) -> Option<Story> {
-        let Some(requests) = &self.run.executables.requests else { return self.story_of_data() };
-        let paths = self.paths(requests);
+        let steps = self.steps();
+        match self.run.executables.requests.as_ref().and_then(|requests| self.story_of_request(requests, &steps)) {
+            Some(story) if story.has_difference && !story.faults.is_empty() => Some(story),
+            other => self.story_of_data(&steps).or(other),
+        }
+    }
+
+    fn story_of_request(&self, requests: &Requests, steps: &[Step<'_>]) -> Option<Story> {
+        let paths = self.paths(requests, steps);
         let (path, good) = (&paths[requests.failed], typical(requests, &paths));
         let ours: Vec<usize> = path.messages.iter().copied().collect();
         let theirs: Vec<usize> = good.map_or(path, |good| &paths[good]).messages.iter().copied().collect();
         let comparison = self.compare(&ours, &theirs);
         let Comparison { extra, missing, last_common } = &comparison;
         let last = last_common.unwrap_or(ours.len().checked_sub(1)?);
-        let faults = self.faults_near(&self.messages[ours[last]], missing.first().map(|n| &self.messages[*n]));
+        let mut faults = self.faults_near(&self.messages[ours[last]], missing.first().map(|n| &self.messages[*n]));
+        if last_common.is_none() {
+            // It went as usual, so its result has been destroyed since.
+            let begun = Some(self.messages[ours[0]].at);
+            faults.sort_by_key(|it| !(it.injected_at >= begun && matches!(it.fault.what, What::PowerLoss(_))));
+        }
 
         let shown = self.shown_steps(&ours, &comparison, &paths);
         let is_repeated = |n: usize| {
@@ -64,6 +77,7 @@ impl Traffic<'_> {
         };
         let mut rows: Vec<Row> = shown.iter().map(|n| self.row(*n, &path.values, &shown, is_repeated(*n))).collect();
         rows.extend(faults.first().and_then(|fault| self.row_of_fault(fault, &ours)));
+        rows.extend(faults.first().and_then(|fault| self.row_of_files(&self.messages[ours[0]], fault)));
         rows.sort_by_key(|row| row.at);
 
         let own_rows = rows.len();

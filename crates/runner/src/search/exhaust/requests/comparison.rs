@@ -80,7 +80,9 @@ impl Comparison {
                 without_request: &|| without_request(runner, config, run, fault),
                 inspect: &|inspection| repeat(runner, config.clone(), Some(inspection)).listing,
             });
-            retries.into_iter().for_each(|retry| record_retry(run, retry));
+            for retry in retries {
+                record_retry(run, retry);
+            }
             if let Some(violation) = usual.open_transaction(&run.listing.exchanges, disturbed) {
                 violation.record(run);
             }
@@ -225,7 +227,11 @@ mod tests {
 
     fn connection(bursts: &[&[Step]]) -> Vec<Exchange> {
         let request = |&(verb, _): &Step| {
-            Message::new(1, "", Meaning::Operation(Operation { kind: format!("{verb:?}"), parts: vec![], verb }))
+            Message::new(
+                1,
+                "",
+                Meaning::Operation(Operation { kind: format!("{verb:?}"), parts: vec![], verb, targets: vec![] }),
+            )
         };
         let ready = |&(_, session): &Step| Message { session: Some(session), ..Message::new(1, "", Meaning::Ready) };
         let exchange = |(index, steps): (usize, &&[Step])| Exchange {

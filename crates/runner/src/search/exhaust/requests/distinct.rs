@@ -121,7 +121,7 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     let Some(main) = main_message(exchange) else {
         return format!("{sender} -> {receiver} a request of {} bytes", exchange.len);
     };
-    let has_content = |it: &&Message| *it == main || it.text.contains(' ') && it.meaning != Meaning::Preparation;
+    let has_content = |it: &&Message| *it == main || it.operation().is_some() && it.text.contains(' ');
     let messages = exchange.request.iter().filter(has_content).take(MESSAGES_MAX);
     let brief: Vec<String> =
         messages.map(|it| shortened(&it.text, if it == main { SHOWN } else { SHOWN / 3 })).collect();
