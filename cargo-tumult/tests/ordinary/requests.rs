@@ -136,3 +136,12 @@ fn retry_that_cannot_be_checked_fails_a_strict_test() {
     search(&User::new("requests unchecked"), "--server postgres --strict --allow missing-timeouts", script)
         .has(1, &["was sent again, but", "unchecked-retries"]);
 }
+
+#[test]
+fn write_that_may_be_a_retry_is_a_warning() {
+    let user = User::new("requests unclear");
+    let strict = |script| search(&user, "--server redis --strict --allow missing-timeouts", script);
+    strict("$CLI rpush ids abc || $CLI rpush ids xyz").has(1, &["unchecked-retries"]);
+    strict(r#"$CLI rpush q a b; while [ "$($CLI lpop q || $CLI lpop q)" ]; do :; done"#).has(1, &["unchecked-retries"]);
+    strict("$CLI rpush q a b; $CLI lpop q; $CLI lpop q").has(0, &["checked: 0 retried writes"]);
+}

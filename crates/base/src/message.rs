@@ -11,7 +11,7 @@ pub struct Message {
     pub bytes: Range<usize>,
     /// Its description, which may be shortened. Stored triggers match these words, so they must not change.
     pub text: String,
-    /// What it does.
+    /// Its purpose.
     pub meaning: Meaning,
     /// The number of the call that it makes or answers, which is unique within its connection.
     pub call: Option<usize>,
@@ -21,7 +21,7 @@ pub struct Message {
     pub session: Option<Session>,
 }
 
-/// What a message does.
+/// The purpose of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Meaning {
     /// It sets up the session, or controls the flow of other messages.

@@ -158,7 +158,10 @@ impl Log {
             connection.extend(latest, exchange, requests);
         }
         let mut changed = BTreeMap::<usize, Vec<Message>>::new();
-        if replies.is_empty() && exchange.reply.is_none() {
+        // In a pipeline, an incomplete message may answer an earlier request.
+        let waits = |it: &Exchange| it.reply.is_none() && it.operations().next().is_some();
+        let exchange = &self.exchanges[latest];
+        if replies.is_empty() && exchange.reply.is_none() && !exchange.earlier(&self.exchanges).take(1).any(waits) {
             changed.insert(latest, Vec::from_iter(as_text(first_line(&write.bytes))));
         }
         for message in replies {

@@ -1,5 +1,6 @@
 //! [`Attempts`]: the transactions that the disturbed request has ended, and those that repeat them.
 
+use std::cell::LazyCell;
 use std::time::Duration;
 
 use tumult_base::message::{Meaning, Message, Operation, Verb};
@@ -10,7 +11,7 @@ use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
 use super::generated::Masked;
 
 /// Maximum number of characters of a write in a finding.
-const SHOWN: usize = 100;
+pub(super) const SHOWN: usize = 100;
 
 /// The finished transactions between the machines of the disturbed request.
 pub(super) struct Traffic<'a> {
@@ -27,7 +28,7 @@ pub(super) struct Attempts<'a> {
     pub(super) restart: &'a Call<'a>,
     /// The time from the start of the first attempt to the end of the second.
     pub(super) period: Duration,
-    /// How often the write occurs without and with the fault, if exactly one retry explains the difference.
+    /// The number of such writes without and with the fault, if exactly one retry explains the difference.
     pub(super) counts: Option<[usize; 2]>,
     /// Whether it increments a counter whose value then names a key. A repetition only skips an ID.
     pub(super) takes_id: bool,
@@ -60,6 +61,14 @@ impl<'a> Traffic<'a> {
                 later.connection == exchanges[run.disturbed].connection && exchanges[start].sent >= healed_at;
             start > run.disturbed && !has_reply
         };
+        // A loop that empties a queue makes as many calls as usual, although one of them is a retry.
+        let control = LazyCell::new(run.without_request);
+        let repeats_if_lost = |first: &Transaction<'_>| {
+            let (operation, control) = (first.operations().find(|operation| is_work(operation)), control.as_ref());
+            operation
+                .zip(control)
+                .is_some_and(|(it, control)| times_sent(it, &control.exchanges) > times_sent(it, run.usual))
+        };
         let (mut later, mut pairs): (Vec<_>, Vec<Pair<'_>>) = (self.all.iter().filter(may_be_retry).collect(), vec![]);
         for first in self.all.iter().filter(|first| first.end().exchanges[1] == run.disturbed) {
             let mut alike: Vec<usize> = (0..later.len()).filter(|n| opening(later[*n]) == opening(first)).collect();
@@ -67,7 +76,7 @@ impl<'a> Traffic<'a> {
             alike.dedup_by(|one, other| has_kinds_of(later[*one], later[*other]));
             let is_extra = |n: &usize| {
                 let [usual, now] = self.count(|other| has_kinds_of(other, later[*n]));
-                now > usual || run.has_failed
+                now > usual || run.has_failed || first.operations().eq(later[*n].operations()) && repeats_if_lost(first)
             };
             if let Some(n) = alike.into_iter().find(is_extra) {
                 pairs.push([first, later.remove(n)]);
@@ -93,12 +102,14 @@ impl<'a> Traffic<'a> {
         Attempts {
             first: group.iter().map(|[first, _]| *first).collect(),
             second: group.iter().map(|[_, second]| *second).collect(),
-            restart: calls.clone().next().expect("the retry has a call"),
+            restart: calls.next().expect("the retry has a call"),
             period: sent(retry.end()) - sent(&first.calls[0]),
             counts: counts_by(|one, other| one.operations().eq(other.operations()))
                 .or_else(|| counts_by(has_kinds_of))
                 .or_else(|| counts_by(|one, other| opening(one) == opening(other))),
-            takes_id: group.len() == 1 && calls.any(|later| uses_id(later, retry.end())),
+            takes_id: group.len() == 1
+                && takes_id(retry, &self.all)
+                && self.usual.iter().any(|it| it.operations().eq(retry.operations()) && takes_id(it, &self.usual)),
         }
     }
 
@@ -138,6 +149,10 @@ impl Attempts<'_> {
     }
 }
 
+pub(super) fn times_sent(operation: &Operation, all: &[Exchange]) -> usize {
+    all.iter().flat_map(Exchange::operations).filter(|other| *other == operation).count()
+}
+
 /// Returns whether an operation does more than control its transaction.
 const fn is_work(operation: &Operation) -> bool {
     matches!(operation.verb, Verb::Statement | Verb::Procedure | Verb::Other)
@@ -167,6 +182,11 @@ fn text(calls: &[Call<'_>]) -> String {
 fn differences(first: &Transaction<'_>, other: &Transaction<'_>) -> Vec<bool> {
     let (ours, theirs) = (text(&first.calls), text(&other.calls));
     words(&ours).zip(words(&theirs)).map(|(our, their)| ours[our] != theirs[their]).collect()
+}
+
+fn takes_id(increment: &Transaction<'_>, all: &[Transaction<'_>]) -> bool {
+    let of_connection = all.iter().filter(|other| other.connection == increment.connection);
+    of_connection.flat_map(|other| &other.calls).any(|later| uses_id(later, increment.end()))
 }
 
 /// Returns whether one of the next calls to Redis has the result of an `increment` in the name of another key.

@@ -38,6 +38,18 @@ impl<'a> Difference<'a> {
 
     /// Omits the rows in which only values have changed that were generated within a `period`.
     pub(super) fn without_generated(mut self, period: Duration) -> Self {
+        // Rows that were inserted again have other serial numbers, and so do the references to them.
+        let [old, new] = [&self.lost, &self.gained].map(|side| {
+            side.iter()
+                .filter(|row| !row.serials.is_empty())
+                .map(|row| (&row.collection, &row.serials))
+                .collect::<BTreeSet<_>>()
+        });
+        let keeps_numbers = new.is_subset(&old);
+        let masked = |row: &Row| {
+            let references = if keeps_numbers { row.references.join(" ") } else { String::new() };
+            Masked::new(&format!("{} {} {references}", row.collection, row.values.join(" ")))
+        };
         let mut lost = BTreeMap::<String, Vec<(Masked, &Row)>>::new();
         for (masked, row) in self.lost.iter().map(|row| (masked(row), *row)) {
             lost.entry(masked.text.clone()).or_default().push((masked, row));
@@ -81,17 +93,13 @@ impl<'a> Difference<'a> {
     }
 }
 
-fn masked(row: &Row) -> Masked {
-    Masked::new(&format!("{} {}", row.collection, row.values.join(" ")))
-}
-
 /// Describes the change of one row, as in "changed `accounts` from (balance=90) to (balance=80)".
 impl fmt::Display for Difference<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.collection();
         let [lost, gained] = [&self.lost, &self.gained].map(|side| side.iter().find(|row| row.collection == name));
         let [old, new] = [(lost, gained), (gained, lost)].map(|(own, other)| {
-            let changed = own?.values.iter().filter(|value| other.is_none_or(|other| !other.values.contains(value)));
+            let changed = own?.data().filter(|value| other.is_none_or(|other| other.data().all(|it| it != *value)));
             Some(shortened(&changed.map(String::as_str).collect::<Vec<_>>().join(", "), SHOWN))
         });
         match (old, new) {
@@ -109,9 +117,14 @@ mod tests {
 
     #[test]
     fn rows_are_counted_and_compared_without_their_order_and_times() {
+        let marked = |text: &str, mark: fn(char) -> bool| {
+            text.split(' ').filter(|it| it.starts_with(mark)).map(Into::into).collect()
+        };
         let row = |text: &&str| Row {
             collection: "t".into(),
-            values: text.split(' ').map(Into::into).collect(),
+            values: marked(text, char::is_alphanumeric),
+            serials: marked(text, |c| c == '#'),
+            references: marked(text, |c| c == '@'),
             is_item: true,
         };
         let change = |before: &[&str], after: &[&str]| {
@@ -122,5 +135,7 @@ mod tests {
         assert_eq!(change(&["a"], &["a", "a"]), "added (a) to `t`");
         assert_eq!(change(&["a", "b"], &["a"]), "removed (b) from `t`");
         assert_eq!(change(&["ann n=1"], &["ann n=2"]), "changed `t` from (n=1) to (n=2)");
+        assert_eq!(change(&["a #1", "b @1"], &["a #2", "b @2"]), "changed nothing");
+        assert_eq!(change(&["a #1 @1"], &["a #1 @2"]), "changed `t` from (@1) to (@2)");
     }
 }

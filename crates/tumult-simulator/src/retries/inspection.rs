@@ -11,14 +11,14 @@ use tumult_scenario::requests::{Call, Inspection, Listing, Transaction, transact
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::{Sim, process};
 
-use super::dump::{self, Row};
+use super::dump::{self, Data};
 use crate::experiment_file::test_servers::TestServers;
 
 /// The time that a server gets beyond that of its original reply, because the repeated run draws other latencies.
 const MARGIN: Duration = Duration::from_millis(50);
 
-/// The rows, or the reason for which they are unknown.
-type Dump = Result<Vec<Row>, String>;
+/// The data, or the reason for which it is unknown.
+type Dump = Result<Data, String>;
 
 /// Returns the data if the server never gets the commits of an `attempt`.
 pub(super) fn before(run: &DisturbedRun<'_>, attempt: &[&Transaction<'_>]) -> Dump {

@@ -13,13 +13,16 @@ mod generated;
 mod inspection;
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
-use tumult_base::message::Meaning;
+use tumult_base::message::{Meaning, Operation, Verb};
+use tumult_base::shortened;
 use tumult_runner::search::census::{DisturbedRun, Retry};
 use tumult_scenario::requests::{Exchange, transactions};
 
-use attempts::{Attempts, Traffic};
+use attempts::{Attempts, Traffic, times_sent};
 use difference::Difference;
+use dump::Row;
 pub(crate) use inspection::inspect;
 use inspection::{after, before};
 
@@ -37,26 +40,47 @@ pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
         judge(run, attempts)
             .unwrap_or_else(|why| Some(Retry::Unchecked(format!("`{}` was sent again, but {why}", attempts.write("")))))
     };
-    traffic.attempts(run).iter().filter_map(judge).collect()
+    traffic.attempts(run).iter().filter_map(judge).chain(unconfirmed(run)).collect()
+}
+
+/// Finds a repeated command that the server may have executed without a complete reply. SQL would have been rolled back.
+fn unconfirmed(run: &DisturbedRun<'_>) -> Option<Retry> {
+    let disturbed = &run.listing.exchanges[run.disturbed];
+    let is_repeated = |operation: &Operation| {
+        matches!(operation.verb, Verb::Other | Verb::Procedure)
+            && times_sent(operation, &run.listing.exchanges) > times_sent(operation, run.usual).max(1)
+    };
+    let finished: BTreeSet<_> = disturbed.reply_parts().iter().filter_map(|it| it.session.and(it.call)).collect();
+    let mut open = disturbed.request.iter().filter(|it| it.call.is_none_or(|call| !finished.contains(&call)));
+    let text = shortened(&open.find(|it| it.operation().is_some_and(is_repeated))?.text, attempts::SHOWN);
+    Some(Retry::Unchecked(format!("`{text}` was sent again, but the server has not confirmed the first attempt")))
 }
 
 /// Returns `None` if the first attempt is no write, or the second no retry.
 fn judge(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Result<Option<Retry>, String> {
     let once = after(run, &attempts.first)?;
-    let untouched = before(run, &attempts.first)?;
-    let first = Difference::between(&untouched, &once);
+    match (compare(run, attempts, &once.rows)?, once.omitted) {
+        (None | Some(Retry::Harmless), Some(name)) => Err(format!("`{name}` has more than {} rows", dump::ROWS_MAX)),
+        (result, _) => Ok(result),
+    }
+}
+
+/// Judges by the rows that could be read. `once` has those after the first attempt.
+fn compare(run: &DisturbedRun<'_>, attempts: &Attempts<'_>, once: &[Row]) -> Result<Option<Retry>, String> {
+    let untouched = before(run, &attempts.first)?.rows;
+    let first = Difference::between(&untouched, once);
     if first.is_empty() {
         return Ok(None);
     }
-    let (meanwhile, twice) = (before(run, &attempts.second)?, after(run, &attempts.second)?);
+    let (meanwhile, twice) = (before(run, &attempts.second)?.rows, after(run, &attempts.second)?.rows);
     let mut second = Difference::between(&meanwhile, &twice).without_generated(attempts.period);
     second.retain_collections_of(&first);
     let persists = |earlier| Difference::between(earlier, &twice).without_generated(attempts.period).overlaps(&second);
     // The retry may restore the result of the first attempt. That is harmless, unless another client has consumed it.
     let start;
-    let is_repeated = persists(&once)
+    let is_repeated = persists(once)
         || second.changes_length() && {
-            start = inspection::before_call(run, attempts.restart)?;
+            start = inspection::before_call(run, attempts.restart)?.rows;
             persists(&start)
         };
     if !is_repeated || attempts.takes_id {
@@ -79,9 +103,13 @@ fn describe_repetition(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Resul
             attempts.is_first_among(later.iter().filter(|other| other.end().exchanges[0] > run.disturbed))
         });
     match attempts.counts {
-        _ if !is_same && !attempts.differ_only_in_numbers() => Ok(None),
+        None if !is_same && !attempts.differ_only_in_numbers() => Ok(None),
         Some([usual, now]) if is_same => Ok(Some(format!("took effect {now} times instead of {usual}"))),
-        _ if is_same && run.has_failed && control.as_ref().is_some_and(|control| control.passes) => {
+        counts
+            if (is_same || counts.is_some())
+                && run.has_failed
+                && control.as_ref().is_some_and(|control| control.passes) =>
+        {
             Ok(Some("ran twice, and the test fails; it passes if the first attempt is lost".into()))
         }
         _ => Err("it is unclear whether that was a retry or a further write; both have changed data".into()),

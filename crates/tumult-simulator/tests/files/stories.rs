@@ -106,12 +106,12 @@ fn violated_query_shows_the_request_that_has_changed_its_data() {
 fn lost_update_is_shown_under_its_requests_although_they_share_a_pool() {
     let bank = |amounts: &[u32]| {
         let client = |n: &u32| {
-            format!("{{ name = 'c{n}', every = '9s', request = {{ http = 'http://web:8000/{n}', method = 'POST' }} }}")
+            format!("{{ name = 'c{n}', every = '1s', request = {{ http = 'http://web:8000/{n}', method = 'POST' }} }}")
         };
         let text = format!(
             "title = 'bank'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '1s', during = '1s' }}\n\
              servers = [{{ name = 'db', kind = 'redis' }}]\nworkload = [{}]\n\
-             invariants = [{{ id = 'SUM', title = 'a', query.redis = 'strlen balance', equals = '3', holds = 'at-end' }}]\n\
+             invariants = [{{ id = 'SUM', title = 'a', query.redis = 'strlen balance', equals = '0', holds = 'at-end' }}]\n\
              [[machines]]\nname = 'web'\ncommand = 'python3 -S shop.py bank'\nready.port = 8000\n\
              files = {{ '/shop.py' = '{}/tests/files/shop.py' }}",
             amounts.iter().map(client).collect::<Vec<_>>().join(", "),
@@ -128,11 +128,15 @@ fn lost_update_is_shown_under_its_requests_although_they_share_a_pool() {
             .filter_map(|line| line.split_whitespace().nth(1))
             .collect()
     };
-    found.assert_first_screen_has(&["reads `balance`", "GET balance   => \"0\""]);
+    found.assert_first_screen_has(&["reads `balance`", "GET balance   => "]);
+    let read: u32 = found.report.split("=> \"").nth(1).unwrap().split('"').next().unwrap().parse().unwrap();
     found.assert_lacks(&["visits", "strlen", "? marks"]);
-    assert_eq!(["SET balance 30", "SET balance 70"].map(letters), ["POST /30", "POST /70"].map(letters));
+    assert_eq!(
+        [format!("SET balance {}", read + 30), format!("SET balance {}", read + 70)].map(|it| letters(&it)),
+        ["POST /30", "POST /70"].map(letters)
+    );
     assert!(["AB", "BA"].contains(&&*letters("SET balance")), "{}", found.report);
-    bank(&[70]).assert_first_screen_has(&["the write to `balance`", "SET balance 70"]);
+    bank(&[70]).assert_first_screen_has(&["the write to `balance`", "POST /70"]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod capture;
 mod gdb;
 mod kinds;
 mod planted;
+mod seats;
 
 use std::fs;
 use std::path::{Path, PathBuf};

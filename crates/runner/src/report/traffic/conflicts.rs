@@ -9,6 +9,8 @@ use super::subject::{Subject, ancestry};
 
 /// Each piece of work is compared with this many that begin next, and with as many of those that best match the check.
 const PARTNERS: usize = 16;
+/// Comparisons take quadratic time, so only the first step of a batch counts, and this many of its last.
+const STEPS_MAX: usize = 200;
 /// The weights of a fault during the work, and of a rare value that the check has too.
 const IS_DISTURBED: u32 = 3;
 const IS_NAMED: u32 = 2;
@@ -99,8 +101,9 @@ impl<'a> Inquiry<'_, 'a> {
         all.filter(|work| !work.writes.is_empty() || self.of(&work.steps).any(|step| !step.writes.is_empty())).collect()
     }
 
-    fn work(&self, steps: Vec<usize>) -> Work<'a> {
+    fn work(&self, mut steps: Vec<usize>) -> Work<'a> {
         const UNIQUE: usize = 1 << 10;
+        steps.drain(1..steps.len().saturating_sub(STEPS_MAX).max(1));
         let (messages, values) = (&self.traffic.messages, &self.subject.values);
         let writes: Vec<usize> = steps.iter().copied().filter(|n| self.writes_subject(&self.steps[*n])).collect();
         let matches = self.of(&writes).flat_map(|step| &step.values).filter(|(value, _)| values.contains(*value));
@@ -152,9 +155,11 @@ impl<'a> Inquiry<'_, 'a> {
             // A read that has waited for a lock can be answered just before the commit is.
             let is_earlier = answer.at < messages[self.end(write)].at
                 || Some(answer.event) < messages[commit.request].link.as_ref().and_then(|link| link.end);
-            is_earlier && !write.writes.is_disjoint(&read.names) && self.has_row(other, read)
+            is_earlier && !write.writes.is_disjoint(&read.names)
         };
         let reads = work.steps.iter().copied().filter(|n| *n < own && self.steps[*n].is_read());
+        let end = self.end(&self.steps[*other.steps.last()?]);
+        let reads = reads.filter(|n| self.steps[*n].request < end && self.has_row(other, &self.steps[*n]));
         let order = |n: usize| (self.end(&self.steps[n]), n);
         let writes = || other.steps.iter().copied().rev().filter(|n| order(*n) < order(own));
         // A request also updates permissions and statistics, but without its own values.

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::secrets::masked;
 use tumult_base::message::Meaning;
 pub(super) use tumult_base::message::Message as Part;
 use tumult_base::{Time, shortened};
@@ -135,7 +136,8 @@ impl Message {
         if self.link.is_none() || self.error().is_some() {
             return shortened(self.main_part(), OUTPUT_MAX);
         }
-        let excerpt = |part: &str| Some(around(part, words(part).find(|it| values.contains(&&part[it.clone()]))?));
+        let excerpt =
+            |part: &str| Some(around(&masked(part), words(part).find(|it| values.contains(&&part[it.clone()]))?));
         let mut with_values = self.texts().filter_map(excerpt);
         let Some(first) = with_values.next() else { return self.overview() };
         with_values.take(2).fold(first, |all, next| format!("{all}; {}", shortened(&next, 2 * CONTEXT)))

@@ -1,6 +1,6 @@
 //! [`Origin`]: the request for which a machine makes a step, or else the round of its own loop.
 //!
-//! A pool lends its connections to many requests, so each transaction is attributed anew. An event loop hides which of its
+//! A pool lends its connections to many requests, so each transaction is attributed on its own. An event loop hides which of its
 //! tasks is running, so no single sign decides that.
 
 use std::cmp::Reverse;
@@ -13,10 +13,12 @@ use tumult_kernel::trace::{Effects, Kind};
 
 /// A server is taken to work for this long on a request that it never answers.
 const UNANSWERED: Duration = Duration::from_secs(1);
-/// Number of the latest open requests of a machine that are considered.
+/// Number of the latest open requests or rounds of a machine that are considered.
 const OPEN_MAX: usize = 64;
 /// A thread reacts to what it has read within this time.
 const PROMPT: Duration = Duration::from_micros(500);
+/// Number of the last segments of a message whose readers count.
+const SEGMENTS_MAX: usize = 8;
 /// Number of the rows of a result whose values later steps can use.
 const ROWS_MAX: usize = 4;
 /// The weights of the signs that a transaction continues some work. That work waits for nothing else, the sending thread has
@@ -112,11 +114,12 @@ impl<'a> Question<'_, 'a> {
         open.retain(|work| {
             self.input(work).is_some_and(|input| messages[step.request].at < messages[input].at + SLACK)
         });
+        open.drain(..open.len().saturating_sub(OPEN_MAX));
         let unfinished = open.iter_mut().filter(|work| !work.kinds.contains(kind));
         if let Some(found) = self.join(unfinished, IS_IDLE + SAME_THREAD) {
             (origin.root, origin.is_guess) = found;
         } else {
-            let finished = open.iter().rposition(|work| self.weight(work) >= IS_IDLE + SAME_THREAD);
+            let finished = open.iter().rposition(|work| self.weight(work) >= IS_IDLE + SAME_THREAD + IS_PROMPT);
             drop(finished.map(|n| open.remove(n)));
             open.push(Open { start: self.first, latest: Some(step.last), kinds: [kind].into(), is_guess: false });
         }
@@ -172,7 +175,13 @@ impl<'a> Question<'_, 'a> {
         let (recording, sent) = (self.traffic.view.recording, self.steps[self.first].sent);
         let poll = |event: usize| recording.get(event).filter(|r| r.kind == Kind::Poll && event < sent);
         let sender = poll(recording.cause(sent)?)?;
-        let arrivals = self.traffic.messages[message].segments.iter().flat_map(|send| self.effects.of(*send));
+        let arrivals = self.traffic.messages[message]
+            .segments
+            .iter()
+            .rev()
+            .take(SEGMENTS_MAX)
+            .rev()
+            .flat_map(|send| self.effects.of(*send));
         let read = arrivals.flat_map(|arrival| self.effects.of(arrival)).filter_map(poll).find(|r| r.a == sender.a)?;
         Some(sender.at - read.at)
     }

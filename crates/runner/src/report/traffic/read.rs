@@ -107,7 +107,7 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
             let parts = if is_decoded {
                 decoded[first..end].to_vec()
             } else {
-                vec![Part { text: payload(r.bytes), ..Part::default() }]
+                vec![Part { bytes: new.clone(), text: payload(r.bytes), ..Part::default() }]
             };
             if new.is_empty() || parts.is_empty() || r.a_high() == r.a_low() {
                 if let Some(last) = segments.last_mut() {

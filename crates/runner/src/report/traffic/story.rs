@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::follow::Path;
-use super::message::Message;
+use super::message::{Message, Part};
 use super::rows::{Row, render};
 use super::steps::Step;
 use super::{REACTION_MAX, SLACK, Traffic};
+use tumult_base::message::Verb;
 use tumult_runtime::runtime::requests::Requests;
 use tumult_scenario::fault::{Outcome, What};
 
@@ -57,7 +58,13 @@ impl Traffic<'_> {
     }
 
     fn story_of_request(&self, requests: &Requests, steps: &[Step<'_>]) -> Option<Story> {
-        let paths = self.paths(requests, steps);
+        let mut paths = self.paths(requests, steps);
+        // In a large application, the many reads that contain the same small number would hide the course of the request.
+        if paths[typical(requests, &paths).unwrap_or(requests.failed)].messages.len() > STEPS_MAX {
+            for path in &mut paths {
+                path.messages.retain(|n| self.messages[*n].involves(requests.client) || !self.is_plain_read(*n));
+            }
+        }
         let (path, good) = (&paths[requests.failed], typical(requests, &paths));
         let ours: Vec<usize> = path.messages.iter().copied().collect();
         let theirs: Vec<usize> = good.map_or(path, |good| &paths[good]).messages.iter().copied().collect();
@@ -96,6 +103,14 @@ impl Traffic<'_> {
             has_difference: last_common.is_some(),
             faults: faults.iter().map(|it| it.fault.id.clone()).collect(),
         })
+    }
+
+    /// Returns whether a message has arrived without an error, and belongs to a request that changes nothing.
+    fn is_plain_read(&self, n: usize) -> bool {
+        let message = &self.messages[n];
+        let mut operations = self.messages[message.request().unwrap_or(n)].parts.iter().filter_map(Part::operation);
+        let reads = operations.all(|operation| operation.targets.is_empty() && operation.verb != Verb::Commit);
+        reads && message.is_decoded() && !message.is_lost() && message.error().is_none()
     }
 
     /// Returns the first step of the failed request, those around its first difference, and their consequences.

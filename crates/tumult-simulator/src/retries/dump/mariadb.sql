@@ -1,4 +1,4 @@
--- Lists the columns of all tables. An automatic increment, and a reference to one, reads as `#`.
+-- Lists the columns of all tables.
 WITH own AS (
     SELECT table_schema, table_name, column_name, ordinal_position, data_type, extra,
         concat('`', replace(column_name, '`', '``'), '`') AS quoted
@@ -13,10 +13,12 @@ WITH own AS (
 )
 SELECT concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`'), table_name,
     concat('concat(', quote(concat(column_name, '=')), ', ifnull(', CASE
-        WHEN extra LIKE '%auto_increment%' OR (table_schema, table_name, column_name) IN (SELECT * FROM referring)
-            THEN concat('if(', quoted, ' IS NULL, NULL, ''#'')')
-        WHEN data_type REGEXP 'blob|binary|bit' THEN concat('hex(', quoted, ')')
+        WHEN data_type REGEXP 'blob|binary|bit' THEN concat('lower(hex(', quoted, '))')
         ELSE concat('cast(', quoted, ' AS char)')
-    END, ', ''NULL''))')
+    END, ', ''NULL''))'),
+    CASE WHEN extra LIKE '%auto_increment%' THEN 'serial'
+        WHEN (table_schema, table_name, column_name) IN (SELECT * FROM referring) THEN 'reference'
+        ELSE 'value'
+    END
 FROM own
 ORDER BY table_schema, table_name, ordinal_position
