@@ -15,13 +15,14 @@ const SHOWN: usize = 80;
 /// An update loses one row and gains another.
 #[derive(Debug, Default)]
 pub(super) struct Difference<'a> {
+    before: &'a [Row],
     lost: Vec<&'a Row>,
     gained: Vec<&'a Row>,
 }
 
 impl<'a> Difference<'a> {
     pub(super) fn between(before: &'a [Row], after: &'a [Row]) -> Self {
-        let (mut balances, mut difference) = (BTreeMap::<&Row, isize>::new(), Self::default());
+        let (mut balances, mut difference) = (BTreeMap::<&Row, isize>::new(), Self { before, ..Self::default() });
         for (row, sign) in before.iter().map(|row| (row, -1)).chain(after.iter().map(|row| (row, 1))) {
             *balances.entry(row).or_default() += sign;
         }
@@ -46,18 +47,20 @@ impl<'a> Difference<'a> {
                 .collect::<BTreeSet<_>>()
         });
         let keeps_numbers = new.is_subset(&old);
-        let masked = |row: &Row| {
-            let references = if keeps_numbers { row.references.join(" ") } else { String::new() };
-            Masked::new(&format!("{} {} {references}", row.collection, row.values.join(" ")))
-        };
+        let masked = |row: &Row| masked(row, keeps_numbers);
         let mut lost = BTreeMap::<String, Vec<(Masked, &Row)>>::new();
         for (masked, row) in self.lost.iter().map(|row| (masked(row), *row)) {
             lost.entry(masked.text.clone()).or_default().push((masked, row));
         }
+        // An ID that merely moves has not been generated.
+        let is_old = |id: &str| self.before.iter().flat_map(Row::data).any(|value| value.contains(id));
         self.gained.retain(|row| {
             let own = masked(row);
             let Some(similar) = lost.get_mut(&own.text) else { return true };
-            similar.extract_if(.., |(other, _)| own.is_like(other, period)).next().is_none()
+            similar
+                .extract_if(.., |(other, _)| own.is_like(other, period) && !own.ids_unlike(other).any(is_old))
+                .next()
+                .is_none()
         });
         Self { lost: lost.into_values().flatten().map(|(_, row)| row).collect(), ..self }
     }
@@ -77,6 +80,12 @@ impl<'a> Difference<'a> {
         other.rows().any(|row| own.contains(row))
     }
 
+    /// Returns whether it adds the same data as `other` in some row.
+    pub(super) fn adds_like(&self, other: &Self) -> bool {
+        let own: BTreeSet<String> = self.gained.iter().map(|row| masked(row, true).text).collect();
+        other.gained.iter().any(|row| own.contains(&masked(row, true).text))
+    }
+
     /// Returns whether it changes the number of rows that a consumer could take.
     pub(super) fn changes_length(&self) -> bool {
         let [lost, gained] = [&self.lost, &self.gained].map(|side| side.iter().filter(|row| row.is_item).count());
@@ -91,6 +100,11 @@ impl<'a> Difference<'a> {
     fn rows(&self) -> impl Iterator<Item = &'a Row> {
         self.lost.iter().chain(&self.gained).copied()
     }
+}
+
+fn masked(row: &Row, has_references: bool) -> Masked {
+    let references = if has_references { row.references.join(" ") } else { String::new() };
+    Masked::new(&format!("{} {} {references}", row.collection, row.values.join(" ")))
 }
 
 /// Describes the change of one row, as in "changed `accounts` from (balance=90) to (balance=80)".
@@ -135,6 +149,9 @@ mod tests {
         assert_eq!(change(&["a"], &["a", "a"]), "added (a) to `t`");
         assert_eq!(change(&["a", "b"], &["a"]), "removed (b) from `t`");
         assert_eq!(change(&["ann n=1"], &["ann n=2"]), "changed `t` from (n=1) to (n=2)");
+        let [one, two, fresh] = ["1a", "2b", "3c"].map(|part| part.repeat(8));
+        assert_eq!(change(&[&one, &two], &[&fresh, &two]), "changed nothing");
+        assert_ne!(change(&[&one, &two], &[&two, &two]), "changed nothing");
         assert_eq!(change(&["a #1", "b @1"], &["a #2", "b @2"]), "changed nothing");
         assert_eq!(change(&["a #1 @1"], &["a #1 @2"]), "changed `t` from (@1) to (@2)");
     }

@@ -24,20 +24,29 @@ pub(super) struct Masked {
     pub(super) text: String,
     /// The timestamps, in seconds.
     times: Vec<f64>,
+    ids: Vec<String>,
 }
 
 impl Masked {
     pub(super) fn new(text: &str) -> Self {
-        let mut times = vec![];
+        let (mut times, mut ids) = (vec![], vec![]);
         let text = CANDIDATE.replace_all(text, |found: &Captures<'_>| match (seconds(&found[0]), &found[0]) {
             (Some(time), _) => {
                 times.push(time);
                 "<time>".into()
             }
-            (None, word) if is_random(word) => "#".repeat(word.len()),
+            (None, word) if is_random(word) => {
+                ids.push(word.to_owned());
+                "#".repeat(word.len())
+            }
             (None, word) => word.to_owned(),
         });
-        Self { text: text.into_owned(), times }
+        Self { text: text.into_owned(), times, ids }
+    }
+
+    /// Returns the IDs in whose places a similar text has others.
+    pub(super) fn ids_unlike(&self, other: &Self) -> impl Iterator<Item = &str> {
+        self.ids.iter().zip(&other.ids).filter(|(ours, theirs)| ours != theirs).map(|(ours, _)| &**ours)
     }
 
     /// Returns whether both can be the same text, made at the two ends of a `period`. A date that moves further has changed.

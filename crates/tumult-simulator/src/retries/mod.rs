@@ -86,7 +86,7 @@ fn compare(run: &DisturbedRun<'_>, attempts: &Attempts<'_>, once: &[Row]) -> Res
     if !is_repeated || attempts.takes_id {
         return Ok(Some(Retry::Harmless));
     }
-    let finding = describe_repetition(run, attempts)?.map(|how| {
+    let finding = describe_repetition(run, attempts, second.adds_like(&first))?.map(|how| {
         let what = format!("`{}` {how}; the retry {second}", attempts.write(second.collection()));
         Retry::Duplicate(attempts.second[0].end().exchanges[1], what)
     });
@@ -94,7 +94,11 @@ fn compare(run: &DisturbedRun<'_>, attempts: &Attempts<'_>, once: &[Row]) -> Res
 }
 
 /// Gives the evidence that a second write is a retry, and not the next step of the test or its handling of the error.
-fn describe_repetition(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Result<Option<String>, String> {
+fn describe_repetition(
+    run: &DisturbedRun<'_>,
+    attempts: &Attempts<'_>,
+    shares_row: bool,
+) -> Result<Option<String>, String> {
     let control = LazyCell::new(run.without_request);
     // A retry that reads first can write other values. It writes the same ones if the first attempt is lost.
     let is_same = attempts.is_first_among(attempts.second.iter().copied())
@@ -103,7 +107,7 @@ fn describe_repetition(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Resul
             attempts.is_first_among(later.iter().filter(|other| other.end().exchanges[0] > run.disturbed))
         });
     match attempts.counts {
-        None if !is_same && !attempts.differ_only_in_numbers() => Ok(None),
+        None if !is_same && !shares_row && !attempts.differ_only_in_numbers() => Ok(None),
         Some([usual, now]) if is_same => Ok(Some(format!("took effect {now} times instead of {usual}"))),
         counts
             if (is_same || counts.is_some())

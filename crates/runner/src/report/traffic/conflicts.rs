@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Traffic;
+use super::message::is_value;
 use super::steps::Step;
 use super::subject::{Subject, ancestry};
 
@@ -166,7 +167,11 @@ impl<'a> Inquiry<'_, 'a> {
         let closeness = |pair: &[usize; 2]| {
             let [read, write] = pair.map(|n| &self.steps[n]);
             let is_written = |value: &str| write.values.contains_key(value);
-            let shared = read.varying().filter(|value| is_written(value) && self.subject.values.contains(*value));
+            // A constant number is usually a limit.
+            let names = read.values.keys().copied().filter(|value| !is_value(value));
+            let shared = names
+                .chain(read.varying().filter(|value| is_value(value)))
+                .filter(|value| is_written(value) && self.subject.values.contains(*value));
             (self.steps[write.origin.root].rare().any(is_written), shared.count())
         };
         let all = reads.flat_map(|read| writes().map(move |write| [read, write]));

@@ -115,7 +115,7 @@ impl<'a> Question<'_, 'a> {
             self.input(work).is_some_and(|input| messages[step.request].at < messages[input].at + SLACK)
         });
         open.drain(..open.len().saturating_sub(OPEN_MAX));
-        let unfinished = open.iter_mut().filter(|work| !work.kinds.contains(kind));
+        let unfinished = open.iter_mut().filter(|work| self.is_new_to(work));
         if let Some(found) = self.join(unfinished, IS_IDLE + SAME_THREAD) {
             (origin.root, origin.is_guess) = found;
         } else {
@@ -150,7 +150,7 @@ impl<'a> Question<'_, 'a> {
 
     fn weight(&self, work: &Open<'_>) -> u32 {
         let (start, latest) = (&self.steps[work.start], work.latest.map(|n| &self.steps[n]));
-        let is_new = self.kind.is_none_or(|kind| !work.kinds.contains(kind));
+        let is_new = self.is_new_to(work);
         // A pipeline does not wait for its replies.
         let is_piped = is_new && latest.is_some_and(|it| it.request == self.steps[self.first].request);
         let input = self.input(work).filter(|input| self.has_arrived(*input));
@@ -164,6 +164,13 @@ impl<'a> Question<'_, 'a> {
             (VALUE_OF_STEP, latest.is_some_and(|it| self.has_any(it.varying().chain(it.returned(ROWS_MAX))))),
         ];
         signs.iter().filter(|(_, holds)| *holds).map(|(weight, _)| weight).sum()
+    }
+
+    /// Returns whether some work has made no such transaction, or has just read what this one writes.
+    fn is_new_to(&self, work: &Open<'_>) -> bool {
+        let read = work.latest.map(|n| &self.steps[n]).filter(|latest| latest.is_read());
+        self.kind.is_none_or(|kind| !work.kinds.contains(kind))
+            || read.is_some_and(|read| !read.names.is_disjoint(&self.steps[self.first].writes))
     }
 
     fn has_any(&self, mut values: impl Iterator<Item = &'a str>) -> bool {
