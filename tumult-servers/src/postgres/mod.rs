@@ -30,7 +30,10 @@ const ENDPOINT: Endpoint = Endpoint {
     path: "/postgres",
 };
 /// For `*`, glibc would ask netlink how to sort the two addresses, and each report would name this refused call.
-const SETTINGS: &str = "listen_addresses = '0.0.0.0, ::'\nunix_socket_directories = '/tmp'\n";
+///
+/// At each start, the server opens and closes as many descriptors as a process may use: by default 1,000.
+const SETTINGS: &str =
+    "listen_addresses = '0.0.0.0, ::'\nunix_socket_directories = '/tmp'\nmax_files_per_process = 100\n";
 const ACCESS: &str = "local all all trust\nhost all all all trust\nhost replication all all trust\n";
 const RESERVED: &[&str] = &[
     "port",
