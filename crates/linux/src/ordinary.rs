@@ -153,6 +153,10 @@ impl Source for Ordinary {
         let metadata = names::to_real(path).metadata().ok()?;
         let (real, last_day) =
             (metadata.mtime().checked_mul(1_000_000_000)? + metadata.mtime_nsec(), self.start_ns - DAY_NS);
+        // With another time, Python would ignore its bytecode, and compile each package again in every run.
+        if path.contains("/site-packages/") {
+            return Some(real);
+        }
         Some(real.min(last_day + (real.saturating_sub(last_day) / COMPRESSION).min(DAY_NS)))
     }
 }
