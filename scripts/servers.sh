@@ -8,7 +8,7 @@
 #
 # Everything goes into target/servers, or into the folder that SERVERS_FOLDER names. Packages of Debian are only unpacked
 # there, so no service starts. Python, Node and Java are installed only if the system has none.
-# `drivers` is a Python environment with database drivers. Run it as `$(readlink FOLDER/python-with-drivers)`.
+# `drivers` is a Python environment with database drivers and pytest. Run it as `$(readlink FOLDER/python-with-drivers)`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/common/shell.sh
@@ -85,7 +85,7 @@ for name in "${@:-${ALL[@]}}"; do
     node) unless_in_system node nodejs 20 ;;
     java) unless_in_system java openjdk 17 javac ;;
     drivers)
-      drivers=(asyncpg 0.32.0 pymysql 1.2.4 redis 8.2.1 async-timeout 5.0.1)
+      drivers=(asyncpg 0.32.0 pymysql 1.2.4 redis 8.2.1 async-timeout 5.0.1 pytest 9.2.0)
       # With SOURCE_DATE_EPOCH, bytecode is validated by hash instead of file time, so simulated runs do not recompile it.
       python=$(SOURCE_DATE_EPOCH=1 CARGO_TARGET_DIR=$folder scripts/python.sh "${drivers[@]}")
       ln -sf "$python" "$folder/bin/python-with-drivers"

@@ -53,6 +53,7 @@ mod strict;
 mod summaries;
 mod table;
 mod text;
+mod under_faults;
 mod unfinished;
 mod workspace;
 

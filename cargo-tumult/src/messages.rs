@@ -46,6 +46,7 @@ pub(crate) fn print(
             "report": record.report,
             "sections": record.failure.as_ref().map(|report| &report.sections),
             "problems": record.problems().iter().map(documented).collect::<Vec<_>>(),
+            "test_failures": record.test_failures,
             "covered": record.covered(),
         })
     });

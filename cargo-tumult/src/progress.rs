@@ -83,7 +83,7 @@ impl Drop for Progress {
 
 /// Returns a bar for this number of tests.
 pub(crate) fn of_tests(tests: u64) -> ProgressBar {
-    let bar = ProgressBar::new(tests).with_style(style(TESTING));
+    let bar = ProgressBar::new(tests).with_style(style(&format!("{TESTING}, about {{eta}} left")));
     bar.enable_steady_tick(Duration::from_millis(100));
     bar
 }

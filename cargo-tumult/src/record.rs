@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
-use tumult_runner::search::census::{CRATE, Finding, Verdict};
+use tumult_runner::search::census::{CRATE, Finding, Seen, Verdict};
 use tumult_runner::search::{Declaration, Progress, State, Status, Summary, command_name, problem_line};
 use tumult_runner::sections::Report;
 
@@ -34,6 +34,8 @@ pub(crate) struct Record {
     pub(crate) verdict: Option<Verdict>,
     /// The remarks that the user should see although the test has passed.
     pub(crate) notes: Vec<String>,
+    /// The failures that the faults of a search have caused in a plain test.
+    pub(crate) test_failures: Vec<Seen>,
     /// The evidence of a test in which no run has failed. The files of earlier versions have none.
     pub(crate) obligations: Option<Ledger>,
     pub(crate) judgement: Option<Judgement>,
@@ -110,6 +112,8 @@ impl Record {
             verdict: Option<Verdict>,
             #[serde(default)]
             notes: Vec<String>,
+            #[serde(default)]
+            test_failures: Vec<Seen>,
         }
         let text = fs::read_to_string(file).map_err(|e| e.to_string())?;
         let json = text.trim_start_matches('\u{feff}');
@@ -138,6 +142,7 @@ impl Record {
             progress,
             verdict,
             notes,
+            test_failures,
         } = serde_json::from_str(json).map_err(|e| damaged(&e))?;
         if summary.seeds > MOST_SEEDS {
             return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
@@ -156,6 +161,7 @@ impl Record {
             progress,
             verdict,
             notes,
+            test_failures,
             failure,
             obligations,
             judgement,
@@ -192,9 +198,9 @@ impl Record {
         self.verdict.as_ref().map(|verdict| verdict.finding)
     }
 
-    /// Returns whether the simulation does not support the test, and the user has allowed that.
+    /// Returns whether the simulation does not support the test, or has nothing to search, and that is no failure.
     pub(crate) fn is_skipped(&self) -> bool {
-        self.finding() == Some(Finding::Unsupported) && !self.is_failed()
+        matches!(self.finding(), Some(Finding::Unsupported | Finding::Idle)) && !self.is_failed()
     }
 
     /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.
@@ -230,6 +236,7 @@ impl Record {
         let severity = self.judgement.as_ref().and_then(Judgement::reason).map(|reason| reason.severity);
         match (self.finding(), self.status) {
             (Some(Finding::Flaky), _) => "flaky",
+            (Some(Finding::Hang), _) => "hanging",
             (Some(Finding::Fragile), _) => "fragile",
             (Some(Finding::Together), _) => "failing together",
             _ if severity == Some(Severity::Warning) => "failing by a warning",
@@ -241,6 +248,7 @@ impl Record {
             (Some(Finding::Broken), _) => "simulator failed",
             (Some(Finding::Failing), _) => "always failing",
             (Some(Finding::Differs), _) => "failing only in the simulation",
+            (Some(Finding::Idle), _) => "without requests",
             (Some(Finding::Unsupported), _) => "not supported",
             (_, Status::Failed) if self.is_unfinished => "did not finish",
             (_, Status::Failed) => "failed",
@@ -285,6 +293,7 @@ impl From<Summary> for Record {
             progress: None,
             verdict: None,
             notes: vec![],
+            test_failures: vec![],
             failure: None,
             obligations: None,
             judgement: None,

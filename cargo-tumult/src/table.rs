@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_runner::search::{State, TestKind, problem_line};
+use tumult_runner::search::{State, TestKind};
 
 use crate::human::{count, duration};
 use crate::record::Record;
 use crate::text::one_line;
+use crate::under_faults;
 
 /// The cells of a line.
 type Row = Vec<String>;
@@ -120,25 +121,8 @@ fn budgets(summaries: &[Record]) -> String {
 /// Lists the remarks and the problems of the tests.
 pub(crate) fn notes(summaries: &[Record]) -> String {
     let remarks = summaries.iter().flat_map(Record::remarks).map(|remark| format!("note: {remark}"));
-    remarks.chain(problem_lines(summaries)).map(|line| one_line(&line) + "\n").collect()
-}
-
-/// Lists the problems. A client without a timeout gives most tests of a suite the same warning, so only the first few
-/// of those are listed. Hangs have the same name, and are all listed.
-fn problem_lines(summaries: &[Record]) -> Vec<String> {
-    const NAME: &str = "missing-timeouts";
-    const WAITS_MAX: usize = 3;
-    let (mut lines, mut waits) = (vec![], vec![]);
-    for record in summaries {
-        for problem in record.problems() {
-            if problem.is_long_wait { &mut waits } else { &mut lines }.push(problem_line(&record.full_name(), problem));
-        }
-    }
-    if let more @ 2.. = waits.len().saturating_sub(WAITS_MAX) {
-        waits.truncate(WAITS_MAX);
-        waits.push(format!("warning: {more} more tests wait without a timeout (`{NAME}`); see the JUnit report"));
-    }
-    [lines, waits].concat()
+    let lines = under_faults::failures(summaries).into_iter().chain(remarks).chain(under_faults::timeouts(summaries));
+    lines.chain(summaries.iter().flat_map(Record::problem_lines)).map(|line| one_line(&line) + "\n").collect()
 }
 
 /// Says what the passing tests have covered, if they are few. The result files always say it.
@@ -188,7 +172,6 @@ pub(crate) fn columns(mut rows: Vec<Row>) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use tumult_base::judge::{Judgement, Problem, Severity};
     use tumult_runner::search::{Status, Summary};
 
     use super::*;
@@ -323,20 +306,6 @@ pub(crate) mod tests {
         assert_eq!(role(&exhaustive), "repro  INV_001 in 41 of 64 runs");
         assert_eq!(other(&exhaustive, false)[2], "64 runs");
         assert_eq!(other(&Record { counts_runs: false, ..exhaustive }, false)[2], "64 seeds");
-    }
-
-    #[test]
-    fn many_missing_timeouts_are_counted_but_hangs_are_listed() {
-        let warned = |text: &str, is_long_wait| {
-            let name = Some("missing-timeouts".into());
-            let problems = vec![Problem { severity: Severity::Warning, name, text: text.into(), is_long_wait }];
-            Record { judgement: Some(Judgement { passes: true, problems, covered: String::new() }), ..summary().into() }
-        };
-        let mut all = vec![warned("no timeout ends a wait", true); 22];
-        all.push(warned("it hangs", false));
-        let text = notes(&all);
-        assert!(text.lines().count() == 5 && text.contains("19 more tests") && text.contains("it hangs"), "{text}");
-        assert_eq!(notes(&all[..4]).matches("no timeout ends").count(), 4);
     }
 
     #[test]

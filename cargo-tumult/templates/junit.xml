@@ -7,8 +7,8 @@
 {%- for (f, text) in case.failures %}
 <failure type="{{ f.since.as_str() }}" message="{{ f.signature }}">{{ text }}</failure>
 {%- endfor %}
-{%- if let Some(what) = case.unsupported %}
-<skipped message="the simulation does not support {{ what }}"/>
+{%- if let Some(why) = case.skipped %}
+<skipped message="{{ why }}"/>
 {%- endif %}
 {%- if !case.problems.is_empty() %}
 <system-err>{{ case.problems }}</system-err>

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
+use tumult_runner::search::census::Finding;
 
 use super::Failure;
 use crate::record::Record;
@@ -32,8 +33,8 @@ struct Suite<'a> {
 struct Case<'a> {
     name: &'a str,
     seconds: String,
-    /// The feature that the test needs, if the simulation lacks it.
-    unsupported: Option<&'a str>,
+    /// The reason for which the test has no verdict.
+    skipped: Option<String>,
     /// The warnings, and the other problems that no run reports.
     problems: String,
     /// The failures of this test, each with its text.
@@ -49,7 +50,10 @@ impl<'a> JUnit<'a> {
             suites.entry(&test.package).or_default().push(Case {
                 name: &test.test,
                 seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
-                unsupported: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| &*it.reason),
+                skipped: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| match it.finding {
+                    Finding::Idle => "the test sends no request".into(),
+                    _ => format!("the simulation does not support {}", it.reason),
+                }),
                 problems: test.problem_lines().join("\n"),
                 failures: own.map(|failure| (failure, text(test, failure))).collect(),
             });

@@ -202,10 +202,13 @@ pub(super) struct Search {
     /// Run only this seed, and show the output.
     #[arg(long, value_parser = seed, conflicts_with_all = ["seeds", "time"])]
     pub(super) seed: Option<Seed>,
-    /// Instead of trying seeds, drop and delay the reply to each distinct request to a `--server`, and look for
-    /// duplicate writes and transactions left open.
+    /// Instead of trying seeds, disturb each distinct request to a `--server` or within a `--deployment`. Look for
+    /// hangs, duplicate writes and transactions left open, and list how the tests fail.
     #[arg(long = "search", value_name = "KIND", value_parser = ["requests"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
+    /// Fail if a test fails with any fault of that search.
+    #[arg(long, requires = "kind")]
+    pub(super) must_pass: bool,
     /// Number of parallel runs [default: number of cores].
     #[arg(long, short, visible_alias = "test-threads", value_name = "N")]
     #[arg(value_parser = at_least_one, allow_negative_numbers = true)]
@@ -295,7 +298,7 @@ impl Machine {
         all.each("--env", &self.variables).each("--folder", &self.folders).each("--user", &self.user);
         all.each("--clock-read", &self.clock_read);
         all.each("--server", &self.servers.options).each("--server-fault", &self.servers.faults);
-        all.each("--server-set", &self.servers.settings);
+        all.each("--server-set", &self.servers.settings).each("--deployment", &self.servers.deployment);
         all.0
     }
 }

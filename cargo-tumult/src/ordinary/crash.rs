@@ -8,7 +8,8 @@ use serde::Serialize;
 use tumult_base::judge::Allowance;
 
 use super::Machine;
-use super::request::{Launcher, Request};
+use super::launcher::Launcher;
+use super::request::Request;
 use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
@@ -111,7 +112,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     }
     if !args.machine.servers.is_empty() {
         return Err(Error::new(
-            "use `--server`: `crash` has one machine; write an experiment file with `crash_states`",
+            "use `--server` or `--deployment`: `crash` has one machine; write an experiment file with `crash_states`",
         ));
     }
     if args.check.trim().is_empty() {

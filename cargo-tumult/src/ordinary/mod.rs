@@ -1,7 +1,7 @@
 //! `cargo tumult test` and `cargo tumult exec`: run tests and programs that know nothing of tumult in the simulation.
 //!
-//! The `suite` builds `binaries` and `doctests`, finds their tests by `listing`, and adds the stored `settings`. `schedule` starts one
-//! process of the simulator for the `request` of each test, which runs its seeds and writes its result. `display` shows
+//! The `suite` builds `binaries` and `doctests`, finds their tests by `listing`, and adds the stored `settings`. `schedule` passes
+//! the `request` of each test to the `launcher`, whose simulator runs its seeds and writes its result. `display` shows
 //! the progress, and `results` formats the table. `crash` searches the crash points of a program.
 //!
 //! *Must never* report success if no test has run in the simulation.
@@ -12,6 +12,7 @@ mod crash;
 mod display;
 mod doctests;
 mod kinds;
+mod launcher;
 mod libraries;
 mod listing;
 mod request;
@@ -46,8 +47,9 @@ pub(crate) use args::{Build, Exec, Machine, Test};
 pub(crate) use binaries::describe;
 pub(crate) use crash::{Crash, crash};
 use display::Display;
+use launcher::Launcher;
 pub(crate) use request::PROGRAMS;
-use request::{Launcher, Request};
+use request::Request;
 pub(crate) use results::{nothing_simulated, table};
 use schedule::Schedule;
 use suite::Suite;

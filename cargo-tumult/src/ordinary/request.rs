@@ -1,14 +1,12 @@
-//! Asks tumult-simulator to run one test or program.
+//! [`Request`]: one test or program for tumult-simulator.
 
-use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use serde::Serialize;
 use tumult_base::judge::{Allowance, Obligation};
 use tumult_runner::search::census::CRATE;
-use tumult_runner::search::{Regressions, Replay, progress_prefix};
+use tumult_runner::search::{Regressions, Replay};
 use tumult_runner::secrets::{Mask, in_urls, in_variable};
 use tumult_scenario::process::OrdinaryFault;
 
@@ -18,15 +16,12 @@ use super::kinds::Kind;
 use super::libraries;
 use super::listing::{Listed, file_name};
 use super::servers::Servers;
-use crate::companion::Simulator;
 use crate::error::Error;
 use crate::secrets::{concealed, without_url_secrets};
 use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
 pub(crate) const PROGRAMS: &str = "executed-programs";
-/// The exit status with which the simulator asks for an instrumented build.
-const NEEDS_INSTRUMENTATION: i32 = 3;
 
 /// A test or a program, with its machine. tumult-simulator documents the fields.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -52,6 +47,8 @@ pub(super) struct Request {
     pub(super) faults: Vec<String>,
     #[serde(skip_serializing_if = "Servers::is_empty")]
     pub(super) servers: Servers,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) shares_servers: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_read: Option<Duration>,
     timeout: Option<Duration>,
@@ -59,6 +56,8 @@ pub(super) struct Request {
     pub(super) runs_natively: bool,
     pub(super) denies_unsupported: bool,
     pub(super) denies_slow_threads: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) must_pass: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) allowed: Vec<Allowance>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -129,11 +128,12 @@ impl Request {
     pub(super) fn apply(&mut self, search: &Search) {
         self.denies_unsupported |= search.deny_unsupported;
         self.denies_slow_threads |= search.deny_slow_threads;
+        self.must_pass = (self.must_pass || search.must_pass) && search.kind.is_some();
         self.allowed.extend_from_slice(&search.allow);
         self.varies = Kind::changed(&self.varies, &search.vary, &search.no_vary);
         self.varies.retain(|_| search.kind.is_none());
         // The stored machines have started before the seed, so another date would end their leases and sessions.
-        self.varies.retain(|kind| *kind != Kind::Clock || self.servers.machines.is_empty());
+        self.varies.retain(|kind| *kind != Kind::Clock || !self.servers.has_machines());
         let is_fault = self.has_slow_threads();
         self.varies.retain(|kind| *kind != Kind::SlowThreads || !is_fault && search.seed.is_none());
     }
@@ -146,10 +146,16 @@ impl Request {
     /// Returns whether both requests start the same program on the same machine, with the same variations.
     pub(super) fn has_machine_of(&self, other: &Self) -> bool {
         let is_varied_alike = |kind: &Kind| *kind == Kind::SlowThreads || self.varies.contains(kind);
-        (&self.program, &self.variables, &self.folders, &self.user, &self.servers)
-            == (&other.program, &other.variables, &other.folders, &other.user, &other.servers)
-            && self.clock_read == other.clock_read
-            && other.varies.iter().all(is_varied_alike)
+        self.machine() == other.machine() && other.varies.iter().all(is_varied_alike)
+    }
+
+    /// Returns whether the runs of both requests are equal until their servers are ready.
+    pub(super) fn can_share_servers(&self, other: &Self) -> bool {
+        (self.machine(), &self.faults, self.must_pass) == (other.machine(), &other.faults, other.must_pass)
+    }
+
+    fn machine(&self) -> impl PartialEq {
+        (&self.program, &self.variables, &self.folders, &self.user, &self.servers, self.clock_read)
     }
 
     /// Returns the name of the target of a test.
@@ -253,74 +259,6 @@ fn variable(option: &str) -> Result<(String, String), Error> {
 fn folder(option: &str) -> Result<PathBuf, Error> {
     let path = std::fs::read_dir(option).and_then(|_| std::path::absolute(option));
     path.map_err(|e| Error::new(format!("use `--folder {option}`: {e}; name an existing directory")))
-}
-
-/// The executable of the simulator, and the variables that configure its searches.
-#[derive(Debug)]
-pub(super) struct Launcher<'a> {
-    simulator: Simulator,
-    variables: &'a [(&'a str, PathBuf)],
-}
-
-impl<'a> Launcher<'a> {
-    pub(super) fn find(variables: &'a [(&'a str, PathBuf)]) -> Result<Self, Error> {
-        Ok(Self { simulator: Simulator::find()?, variables })
-    }
-
-    /// Runs a request, shows its output, and returns whether it counts as passed.
-    pub(super) fn run(&self, request: &Request, stdout: Stdio) -> Result<bool, Error> {
-        let status = self.command(request)?.stdout(stdout).status().map_err(|e| Simulator::not_started(&e))?;
-        has_passed(request, status, "see the message above")
-    }
-
-    /// Runs a request, and returns whether it counts as passed, and its output; `None` if it needs an instrumented build.
-    /// The lines of its progress go to `show` instead, as they appear.
-    pub(super) fn run_quietly(&self, request: &Request, show: &dyn Fn(&str)) -> Result<Option<(bool, String)>, Error> {
-        let output = output_without(&mut self.command(request)?, &progress_prefix(&request.name), show)
-            .map_err(|e| Simulator::not_started(&e))?;
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        let message = text.trim().trim_start_matches("error: ");
-        if output.status.code() == Some(NEEDS_INSTRUMENTATION) {
-            return Ok(None);
-        }
-        Ok(Some((has_passed(request, output.status, message)?, text)))
-    }
-
-    pub(super) fn command(&self, request: &Request) -> Result<Command, Error> {
-        let json = serde_json::to_string(request).map_err(|e| Error::new(format!("run {}: {e}", request.name)))?;
-        let mut command = self.simulator.command()?;
-        // All users can read the arguments of a process, and the request contains the values of `--env`.
-        command.arg("ordinary").env("TUMULT_REQUEST", json).envs(self.variables.iter().cloned()).stdin(Stdio::null());
-        Ok(command)
-    }
-}
-
-/// Runs a command and returns its output, but passes the lines of standard error with this `prefix` to `show`.
-fn output_without(command: &mut Command, prefix: &str, show: &dyn Fn(&str)) -> io::Result<Output> {
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    let lines = BufReader::new(child.stderr.take().expect("the stream is a pipe")).split(b'\n');
-    std::thread::scope(|scope| {
-        let (rest, mut stderr) = (scope.spawn(|| child.wait_with_output()), vec![]);
-        for line in lines {
-            let line = line?;
-            if line.starts_with(prefix.as_bytes()) {
-                show(&String::from_utf8_lossy(&line));
-            } else {
-                stderr.extend_from_slice(&line);
-                stderr.push(b'\n');
-            }
-        }
-        Ok(Output { stderr, ..rest.join().expect("waiting does not panic")? })
-    })
-}
-
-fn has_passed(request: &Request, status: ExitStatus, message: &str) -> Result<bool, Error> {
-    match status.code() {
-        Some(0) => Ok(true),
-        Some(1) => Ok(false),
-        Some(_) => Err(Error::new(format!("simulate {}: {message}", request.name))),
-        None => Err(Error::new(format!("simulate {}: the simulator ended with {status}", request.name))),
-    }
 }
 
 #[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]

@@ -20,8 +20,7 @@ pub(super) fn of_requests(records: &[Record]) -> String {
     let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
     let retries: u64 = ledgers.flat_map(|ledger| ledger.counts(Obligation::Retry)).map(|(_, met)| met).sum();
     format!(
-        "checked: {} (PostgreSQL, MariaDB, Redis), open transactions (PostgreSQL), timeouts\n\
-         not checked: the tests' own results under faults, ignored errors, mixed-up replies",
+        "checked: {} (PostgreSQL, MariaDB, Redis), open transactions (PostgreSQL), hangs, the tests' own results",
         count(retries, "retried write")
     )
 }
@@ -52,7 +51,12 @@ pub(crate) fn table(records: &[Record]) -> String {
 /// Returns the error for results of which none has a verdict of the simulation.
 pub(crate) fn nothing_simulated(records: &[Record]) -> Option<Error> {
     let is_nothing = !records.is_empty() && records.iter().all(|it| it.is_skipped() || is_passing_group(it));
-    is_nothing.then(|| Error::new("simulate any test: the simulation supports none of them"))
+    let why = if records.iter().any(|it| it.finding() == Some(Finding::Idle)) {
+        "search any request: no test has sent one; add `--server` or `--deployment`, and check the address that the tests use"
+    } else {
+        "simulate any test: the simulation supports none of them"
+    };
+    is_nothing.then(|| Error::new(why))
 }
 
 /// Returns the closing line, such as `12 tests with 240 seeds: 1 flaky, 11 passed`.

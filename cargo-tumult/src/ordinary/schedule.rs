@@ -7,7 +7,8 @@ use tumult_runner::search::Status;
 
 use super::args::Test;
 use super::display::Display;
-use super::request::{Launcher, Request};
+use super::launcher::{Launcher, Running};
+use super::request::Request;
 use crate::error::Error;
 use crate::record::Record;
 use crate::summaries::{self, Since};
@@ -40,11 +41,11 @@ impl Schedule<'_> {
         let (launcher, since) = (Launcher::find(&variables)?, Since::now(self.out)?);
         let (next, is_stopped) = (AtomicUsize::new(0), AtomicBool::new(false));
         let worker = || {
-            let mut results = vec![];
+            let (mut results, mut kept) = (vec![], None);
             while !is_stopped.load(Ordering::Relaxed)
                 && let Some(request) = requests.get(next.fetch_add(1, Ordering::Relaxed))
             {
-                let result = self.run_one(&launcher, request, since);
+                let result = self.run_one(&launcher, &mut kept, request, since);
                 let stops = result
                     .as_ref()
                     .map_or(true, |it| self.args.fail_fast && it.as_ref().is_some_and(Record::is_failed));
@@ -68,8 +69,14 @@ impl Schedule<'_> {
     }
 
     /// Runs a test, and shows its result.
-    fn run_one(&self, launcher: &Launcher<'_>, request: &Request, since: Since) -> Result<Option<Record>, Error> {
-        let run = || launcher.run_quietly(request, &|line| self.display.progress(line));
+    fn run_one(
+        &self,
+        launcher: &Launcher<'_>,
+        kept: &mut Option<Running>,
+        request: &Request,
+        since: Since,
+    ) -> Result<Option<Record>, Error> {
+        let run = || launcher.run_quietly(request, kept, &|line| self.display.progress(line));
         let Some((has_passed, output)) = self.display.during(&request.name, run)? else {
             return Ok(None);
         };

@@ -28,6 +28,10 @@ pub(super) struct Servers {
     /// Inject a server fault, such as 'at 20ms kill postgres for 1s'; can be repeated.
     #[arg(long = "server-fault", id = "server_fault", value_name = "FAULT")]
     pub(super) faults: Vec<String>,
+    /// Run against the servers and machines of this experiment file, with its faults and invariants.
+    #[arg(long, value_name = "FILE")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deployment: Option<String>,
     #[arg(skip)]
     #[serde(rename = "servers")]
     pub(super) stored: Vec<Map<String, Value>>,
@@ -41,12 +45,17 @@ pub(super) struct Servers {
 impl Servers {
     pub(super) fn is_empty(&self) -> bool {
         let has_no_options = self.options.is_empty() && self.settings.is_empty() && self.faults.is_empty();
-        has_no_options && self.stored.is_empty() && self.machines.is_empty()
+        has_no_options && self.stored.is_empty() && !self.has_machines()
     }
 
-    /// Returns whether a table has set `servers` or `machines`, even to an empty list.
+    /// Returns whether anything but presets may run beside the test.
+    pub(super) const fn has_machines(&self) -> bool {
+        !self.machines.is_empty() || self.deployment.is_some()
+    }
+
+    /// Returns whether a table has set `servers` or `machines`, even to an empty list, or a deployment takes their place.
     pub(super) const fn has_stored_lists(&self) -> bool {
-        self.manifest.is_some()
+        self.manifest.is_some() || self.deployment.is_some()
     }
 }
 

@@ -30,6 +30,7 @@ pub(super) struct Settings {
     pub(super) no_vary: Vec<Kind>,
     pub(super) deny_unsupported: Option<bool>,
     pub(super) deny_slow_threads: Option<bool>,
+    pub(super) must_pass: Option<bool>,
     faults: Vec<String>,
     timeout: Option<String>,
     clock_read: Option<String>,
@@ -38,6 +39,7 @@ pub(super) struct Settings {
     user: Option<String>,
     servers: Option<Vec<Map<String, Value>>>,
     machines: Option<Vec<Map<String, Value>>>,
+    deployment: Option<String>,
     server_faults: Vec<String>,
     #[serde(skip)]
     manifest: PathBuf,
@@ -69,7 +71,7 @@ impl Settings {
         Ok(all)
     }
 
-    /// Checks the values, and makes the folders absolute.
+    /// Checks the values, and makes the paths absolute.
     fn resolve(&mut self, manifest: &Path) -> Result<(), String> {
         if !self.overrides.is_empty() {
             return Err("an override cannot have `overrides`".into());
@@ -89,8 +91,11 @@ impl Settings {
             .map(|text| text.parse::<Allowance>())
             .collect::<Result<_, _>>()
             .map_err(|e| e.to_string())?;
-        for folder in &mut self.folders {
-            *folder = manifest.with_file_name(&folder).display().to_string();
+        if self.deployment.is_some() && (self.servers.is_some() || self.machines.is_some()) {
+            return Err("`deployment` replaces `servers` and `machines`, so move these into its file".into());
+        }
+        for path in self.folders.iter_mut().chain(&mut self.deployment) {
+            *path = manifest.with_file_name(&path).display().to_string();
         }
         // A stored name must not stop the tests of a user who lacks that variable.
         self.env.retain(|it| it.contains('=') || std::env::var_os(it).is_some());
@@ -103,6 +108,7 @@ impl Settings {
             return above;
         }
         above.faults.extend_from_slice(&self.server_faults);
+        above.deployment.clone_from(&self.deployment);
         if self.servers.is_some() || self.machines.is_some() {
             above.stored = self.servers.clone().unwrap_or_default();
             above.machines = self.machines.clone().unwrap_or_default();

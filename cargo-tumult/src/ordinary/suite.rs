@@ -196,12 +196,14 @@ impl Suite<'_> {
             request.allowed.extend(stored.allowed);
             request.seeds = stored.seeds.map(u64::from).or(request.seeds);
             request.denies_unsupported = stored.deny_unsupported.unwrap_or(request.denies_unsupported);
+            request.must_pass = stored.must_pass.unwrap_or(request.must_pass);
             request.denies_slow_threads = stored.deny_slow_threads.unwrap_or(request.denies_slow_threads);
         }
         request.apply(&args.search);
         // A native run would find no server, or change the data of a real one.
         (request.runs_natively, request.shows_output) =
             (!args.no_native && request.servers.is_empty(), args.shown.nocapture && test.members.is_empty());
+        request.shares_servers = !request.servers.is_empty();
         request.may_instrument = !self.build.is_instrumented() && test.binary.label != doctests::LABEL;
         Ok(request)
     }

@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod crash;
+mod deployments;
 mod endings;
 mod instrumented;
 mod kinds;
@@ -17,6 +18,7 @@ mod servers;
 mod starts;
 mod stress;
 mod tokens;
+mod under_faults;
 mod verdicts;
 mod warnings;
 
@@ -50,6 +52,9 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("kinds/tests/kinds.rs", kinds::SOURCE),
         ("cache/Cargo.toml", servers::MANIFEST),
         ("cache/tests/cache.rs", include_str!("suite/cache.rs")),
+        ("api/Cargo.toml", deployments::MANIFEST),
+        ("api/stack.toml", deployments::STACK),
+        ("api/tests/api.rs", include_str!("suite/api.rs")),
         ("early/Cargo.toml", "[package]\nname = 'early'\nedition = '2024'\n[workspace]\n"),
         ("early/tests/early.rs", include_str!("suite/early.rs")),
         ("early/early.c", include_str!("suite/early.c")),

@@ -3,7 +3,7 @@
 use crate::{Ran, User};
 
 /// Searches a script, in which `$CLI` is the client of the server.
-fn search(user: &User, options: &str, script: &str) -> Ran {
+pub(crate) fn search(user: &User, options: &str, script: &str) -> Ran {
     let program = if options.contains("postgres") { "psql" } else { "redis-cli" };
     let client = format!("CLI=$(realpath $(command -v {program}))");
     user.run(&format!("{client}; TUMULT_WATCHDOG=1h,1s cargo tumult exec --search requests --env CLI=$CLI --folder ${{CLI%/bin/*}} {options} -- sh -c '{script}'"))
@@ -23,7 +23,7 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     let retried = |command: &str| {
         search(&user, "--server redis", &format!("timeout 1 $CLI {command} || {{ sleep 3; $CLI {command}; }}"))
     };
-    retried("set n 1").has(0, &["1 passed", "checked: 3 retried writes", "not checked: "]);
+    retried("set n 1").has(0, &["1 passed", "checked: 3 retried writes"]);
     let found = retried("incr n");
     found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
     found.has(1, &["A writes `n`, and B writes it again"]);
@@ -33,11 +33,11 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
 }
 
 #[test]
-fn injected_error_is_no_finding_and_a_missing_timeout_fails_on_request() {
+fn injected_error_is_no_finding_and_a_missing_timeout_is_a_note() {
     let user = User::new("requests errors");
     search(&user, "--server redis --strict", "timeout 1 $CLI incr n").has(0, &["1 passed"]);
-    search(&user, "--server redis", "$CLI incr n").has(0, &["no timeout ends a wait of 65s", "incr n"]);
-    search(&user, "--server redis --strict", "$CLI incr n").has(1, &["missing-timeouts"]);
+    search(&user, "--server redis --strict", "$CLI incr n")
+        .has(0, &["note: timeouts are missing in 1 test", "no timeout ends a wait of 65s", "incr n"]);
     search(&user, "--server redis", "false").has(1, &["1 always failing"]);
     search(&user, "", "true").has(1, &["add `--server`"]);
 }

@@ -1,5 +1,6 @@
 //! Tests and programs with real servers, which must be in `PATH`: `scripts/servers.sh redis postgres`.
 
+use crate::starts::hashes;
 use crate::{Ran, User};
 
 pub(crate) const MANIFEST: &str = "[package]\nname = 'cache'\nedition = '2024'\n[workspace]
@@ -23,6 +24,25 @@ fn test(user: &User, options: &str) -> Ran {
 #[test]
 fn each_seed_has_a_clean_server_which_tests_share_only_together() {
     test(&User::new("servers clean"), "--server redis --seeds 4 counts").has(1, &["2 passed", "together"]);
+}
+
+#[test]
+fn tests_share_the_start_of_their_servers_which_changes_no_run() {
+    let user = User::new("servers shared");
+    let run = |budget: &str| {
+        let test = "cargo tumult test --server redis --seeds 3 -j1 --no-vary tests --verbose counts skips";
+        user.run(&format!("cd cache && TUMULT_TRACE=hash TUMULT_SNAPSHOTS={budget} {test}"))
+    };
+    let (shared, from_scratch) = (run("1GiB"), run("off"));
+    shared.has(0, &["3 passed", "2 of 3 runs continued from a snapshot", "3 of 3 runs continued from a snapshot"]);
+    assert!(hashes(&shared).len() >= 9);
+    assert_eq!(hashes(&shared), hashes(&from_scratch));
+}
+
+#[test]
+fn test_that_shares_a_server_may_have_a_secret_in_its_name() {
+    test(&User::new("servers names"), "--server redis --env PASSWORD=itself --seeds 1 -j1 counts_too skips")
+        .has(0, &["skips_itself: passed", "2 passed"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::{Ran, User};
 
-fn hashes(ran: &Ran) -> Vec<&str> {
+pub(crate) fn hashes(ran: &Ran) -> Vec<&str> {
     ran.text.lines().filter(|line| line.contains(" passes with trace ")).collect()
 }
 

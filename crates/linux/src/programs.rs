@@ -196,6 +196,12 @@ impl runtime::UnmodifiedPrograms for Programs {
         }
     }
 
+    fn interrupt(&self, machine: ProcessId) {
+        for first in self.machine(machine).iter().flat_map(|machine| machine.select(&Process::is_first)) {
+            signals::post(&first, libc::SIGINT, signals::Origin::SIMULATION);
+        }
+    }
+
     fn kernel_thread(&self, machine: ProcessId) -> Option<i32> {
         let is_main = |t: &&Rc<Thread>| t.process.id == machine && t.process.is_alive() && t.is_first();
         self.threads().iter().find(is_main).map(|thread| thread.real_tid.get())

@@ -77,6 +77,10 @@ impl Object for Output {
         Err(Errno(libc::EBADF))
     }
     fn write(&self, _me: &Thread, from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
+        let executables = &runtime::current().executables;
+        if self.stream == 1 && executables.borrow().tested == Some(self.process) {
+            executables.borrow_mut().test.add_write(runtime::with(|w| w.now()), from);
+        }
         for piece in from.split_inclusive(|byte| *byte == b'\n') {
             self.begun.borrow_mut().extend_from_slice(piece);
             if piece.ends_with(b"\n") {

@@ -4,6 +4,7 @@ use std::ffi::c_int;
 
 use super::exit_guard;
 use super::thread::Thread;
+use tumult_base::ProcessId;
 use tumult_kernel::process::Exit;
 use tumult_runtime::runtime::{self, Cause};
 
@@ -40,7 +41,20 @@ fn end(me: &Thread, exit: Exit, how: String) -> ! {
         w.processes.get(process).is_client
     });
     if primary && exit != Exit::Finished {
-        runtime::current().fail(Cause::Ended { how }, Some(process));
+        fail_client(process, how);
     }
     me.stop()
+}
+
+/// Fails the run, unless the client is a plain test that may fail.
+fn fail_client(process: ProcessId, how: String) {
+    let run = runtime::current();
+    if run.executables.borrow().tested == Some(process) {
+        let test = &mut run.executables.borrow_mut().test;
+        test.exit = Some(how.clone());
+        if test.may_fail {
+            return runtime::with(|w| w.clients_left -= 1);
+        }
+    }
+    run.fail(Cause::Ended { how }, Some(process));
 }

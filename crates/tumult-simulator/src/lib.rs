@@ -1,5 +1,6 @@
 //! The part of `cargo tumult` that runs simulations itself: `experiment_file` runs an experiment that a file declares, and
-//! `ordinary` one test of an existing suite, or one program. `programs` finds the real programs for both.
+//! `ordinary` one test of an existing suite, or one program. `programs` finds the real programs for both,
+//! and `plain_test` and `retries` judge the tests in both.
 //!
 //! `cargo tumult` calls [`run`] in a new process, passes its options in the `TUMULT_…` variables, and reads the results from the
 //! folder of artifacts, as it does with a test. The exit status is 0 if the test passed, 1 if it failed, 2 if it
@@ -9,6 +10,7 @@
 
 mod experiment_file;
 mod ordinary;
+mod plain_test;
 mod programs;
 mod retries;
 

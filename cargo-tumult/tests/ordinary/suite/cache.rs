@@ -50,3 +50,19 @@ fn stored() {
 fn outlives_its_worker() {
     thread::sleep(std::time::Duration::from_secs(2));
 }
+
+#[test]
+fn misses_its_wake_up() {
+    // The list exists only for a moment, like the signal of a lock.
+    let waiter = thread::spawn(|| ask("BLPOP signal 0"));
+    thread::sleep(std::time::Duration::from_millis(100));
+    ask("EVAL \"redis.call('rpush', 'signal', 1) redis.call('pexpire', 'signal', 1)\" 0").unwrap();
+    waiter.join().unwrap().unwrap();
+}
+
+#[test]
+fn has_a_timeout() {
+    let (sender, replies) = std::sync::mpsc::channel();
+    thread::spawn(move || sender.send(ask("PING")));
+    replies.recv_timeout(std::time::Duration::from_millis(100)).unwrap().unwrap();
+}

@@ -15,6 +15,9 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
     let of_operations = ledger.entries.iter().filter(|entry| entry.obligation == Obligation::Operation);
     let failed = of_operations.fold(0, |sum: u64, entry| sum.saturating_add(entry.missed));
     let first_line = |problem: &Problem| problem.text.lines().next().unwrap_or_default().to_owned();
+    let unexpected = ledger.entries.iter().filter(|entry| entry.obligation == Obligation::UnexpectedReplies);
+    let unexpected = unexpected
+        .filter_map(|entry| Some(format!("{} to `{}` ({})", entry.missed, entry.subject, entry.example.as_ref()?.1)));
     let parts = [
         Some(counted(total(Obligation::Run), "run")),
         list("faults that took effect", faults).or_else(|| Some("no fault took effect".into())),
@@ -26,6 +29,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
                 counted(operations, "operation")
             )
         }),
+        list("unexpected replies", unexpected.collect()),
         list("unfinished clients", subjects(Obligation::UnfinishedClients)),
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),

@@ -10,11 +10,8 @@ pub enum Event {
         /// Whether the failure mode names this failure.
         is_symptom: bool,
     },
-    /// A run of a plain test has ended after a fault of a request search.
-    Disturbance {
-        /// Whether the simulator has failed, or the declaration of the run is invalid.
-        is_broken: bool,
-    },
+    /// A plain test has not ended after a fault of a request search.
+    Hang,
     /// An invariant was violated, and the run has continued.
     Violation,
     /// A machine of an experiment file has crashed without an excuse.
@@ -33,8 +30,7 @@ impl Ledger {
     pub fn fails_run(&self, event: Event, message: &str) -> bool {
         match event {
             Event::Reproduction { is_symptom } => !is_symptom,
-            // A test may fail with the injected error.
-            Event::Disturbance { is_broken } => is_broken,
+            Event::Hang => !self.allows(Obligation::Hang, message),
             Event::Violation => !self.allows(Obligation::Invariant, message),
             Event::Crash => !self.allows(Obligation::Server, message),
             // Another fault can find its machine down, or take it down before a planned one.

@@ -93,6 +93,11 @@ impl Ledger {
         Self { entries: vec![], allowed: self.allowed.clone() }
     }
 
+    /// Forgets the records of all other obligations.
+    pub fn keep_only(&mut self, kept: &[Obligation]) {
+        self.entries.retain(|entry| kept.contains(&entry.obligation));
+    }
+
     /// Adds the records of other runs.
     pub fn add(&mut self, other: Self) {
         for added in other.entries {

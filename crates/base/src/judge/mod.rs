@@ -46,9 +46,6 @@ pub struct Problem {
     pub name: Option<String>,
     /// The problem and its likely cause.
     pub text: String,
-    /// Whether the test has waited for a late reply without a timeout, which most tests of a suite do if one does.
-    #[serde(default)]
-    pub is_long_wait: bool,
 }
 
 impl fmt::Display for Problem {
@@ -94,12 +91,7 @@ pub fn judge(ledger: &Ledger, extent: Extent, is_strict: bool) -> Judgement {
         }
     }
     if run.is_none() && extent != Extent::Part {
-        problems.push(Problem {
-            severity: Severity::Inconclusive,
-            name: None,
-            text: "no seed has run".into(),
-            is_long_wait: false,
-        });
+        problems.push(Problem { severity: Severity::Inconclusive, name: None, text: "no seed has run".into() });
     }
     // A failure ends a search early, so the other records are incomplete.
     if let Some(failure) = run.and_then(|run| problem_of(run, runs, extent)) {
@@ -134,10 +126,5 @@ fn problem_of(entry: &Entry, runs: u64, extent: Extent) -> Option<Problem> {
             return None;
         }
     };
-    Some(Problem {
-        severity,
-        name: name.map(str::to_owned),
-        text,
-        is_long_wait: entry.obligation == Obligation::Timeout,
-    })
+    Some(Problem { severity, name: name.map(str::to_owned), text })
 }

@@ -64,6 +64,8 @@ obligations! {
     Action => EveryRun(Failure), Some("failed-actions");
     /// A client has finished at the end of an experiment, or still works.
     Client => EveryRun(Failure), Some("stuck-clients");
+    /// A plain test ends after a fault at a request, and after its threads have stalled.
+    Hang => EveryRun(Failure), Some("hangs");
     /// A failure mode violates an invariant that it names, or shows its symptom.
     Reproduction => SomeRun(Failure), None;
     /// The trigger of a failure mode takes effect.
@@ -134,8 +136,8 @@ obligations! {
     /// The shell can run each command of a script.
     Command => EveryRun(Warning), Some("script-errors");
     /// A plain test gives up waiting for a very late reply.
-    Timeout => EveryRun(Warning), Some("missing-timeouts");
-    /// A plain test ends after a fault at a request.
+    Timeout => Counted, Some("missing-timeouts");
+    /// Stands for `Hang` in the results of version 0.1.4.
     Termination => EveryRun(Warning), Some("missing-timeouts");
     /// The server can tell whether a retry has repeated a write.
     Retry => EveryRun(Warning), Some("unchecked-retries");
@@ -157,6 +159,10 @@ obligations! {
     Witnesses => Counted, None;
     /// The runs of a plain test that have connected to a server.
     Contacts => Counted, None;
+    /// The runs of such a test in which a stalled thread has exceeded the timeout of a client.
+    TrippedTimeouts => Counted, None;
+    /// The replies to a client that have reported success, but lack the expected text.
+    UnexpectedReplies => Counted, None;
     /// The crashes that a fault explains.
     ExcusedCrashes => Counted, None;
     /// The calls that the simulation refused.

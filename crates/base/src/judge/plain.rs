@@ -26,6 +26,8 @@ pub enum Finding {
     Flaky,
     /// Tests that pass alone fail in one process.
     Together,
+    /// The test never ends after a fault at a request, or after its threads have stalled.
+    Hang,
     /// A fault at a request does harm beyond an error.
     Fragile,
     /// The run that was pinned or asked for fails.
@@ -42,6 +44,8 @@ pub enum Finding {
     Slow,
     /// The simulation cannot run the test. It counts as failed only on request.
     Unsupported,
+    /// A request search has found nothing to disturb.
+    Idle,
     /// All seeds pass.
     Passed,
 }
@@ -60,6 +64,9 @@ pub struct Tally {
     /// The number of passing seeds that fail with slow threads.
     #[serde(default)]
     pub slow: u64,
+    /// The number of those that then hang for good.
+    #[serde(default)]
+    pub stuck: u64,
     /// The most system calls in one seed.
     #[serde(default)]
     pub calls: u64,
@@ -91,6 +98,7 @@ impl Tally {
         match self {
             _ if self.has_bad_seed() && self.has_good_seed() => Some(Finding::Flaky),
             Self { broken: 1.., .. } => Some(Finding::Broken),
+            Self { failed: 0, overran: 0, stuck: 1.., .. } => Some(Finding::Hang),
             Self { failed: 0, overran: 0, unsupported: 0, long: 0, slow: 1.., .. } => Some(Finding::Slow),
             Self { failed: 0, overran: 0, unsupported: 0, long: 0, .. } => Some(Finding::Passed),
             _ => None,
@@ -142,7 +150,7 @@ pub fn classify(Observations { seeds, is_group, has_gap, native }: Observations)
     // A hang is never "not supported".
     let gap = if seeds.overran > 0 || seeds.long > 0 { Finding::Inconclusive } else { Finding::Unsupported };
     match (seeds.finding(), native) {
-        (Some(finding @ (Finding::Broken | Finding::Slow)), _) => BySeeds(finding),
+        (Some(finding @ (Finding::Broken | Finding::Hang | Finding::Slow)), _) => BySeeds(finding),
         _ if is_group && (seeds.failed > 0 || !has_gap) => BySeeds(Finding::Together),
         // Seeds that have passed can still turn out not to be deterministic.
         (Some(_), _) if !is_group => BySeeds(Finding::Flaky),
@@ -160,10 +168,11 @@ pub fn classify(Observations { seeds, is_group, has_gap, native }: Observations)
 
 /// Classifies the failure of a request search, whose first run has passed. The failing run `is_disturbed` if it has a
 /// fault of the search, and `is_broken` if the simulator has failed.
-pub const fn classify_request_search(is_disturbed: bool, is_broken: bool) -> Finding {
+pub const fn classify_request_search(is_disturbed: bool, is_broken: bool, hangs: bool) -> Finding {
     match (is_disturbed, is_broken) {
         (false, _) => Finding::Flaky,
         (true, true) => Finding::Broken,
+        (true, false) if hangs => Finding::Hang,
         (true, false) => Finding::Fragile,
     }
 }
@@ -173,6 +182,7 @@ impl Finding {
     /// in a group whose failure `needs_one_test`.
     pub const fn examined(self, has_failure: bool, needs_one_test: bool) -> Self {
         match self {
+            Self::Idle => self,
             _ if !has_failure => Self::Passed,
             Self::Together if needs_one_test => Self::Flaky,
             _ => self,
@@ -187,7 +197,10 @@ impl Finding {
     /// Returns the obligation that a test with this finding has missed. `denied` are the findings that fail on request.
     pub fn missed(self, denied: &[Self]) -> Option<Obligation> {
         match self {
-            Self::Passed | Self::Slow | Self::Unsupported => denied.contains(&self).then_some(Obligation::Run),
+            Self::Passed | Self::Idle | Self::Slow | Self::Unsupported => {
+                denied.contains(&self).then_some(Obligation::Run)
+            }
+            Self::Hang => Some(Obligation::Hang),
             Self::Inconclusive => Some(Obligation::RealTime),
             Self::Flaky
             | Self::Together

@@ -154,9 +154,9 @@ proptest! {
 
 /// Counts seeds by the first letters of their endings.
 fn tally(letters: &str) -> Tally {
-    let [passed, failed, overran, unsupported, broken, long, slow] =
-        ['p', 'f', 'o', 'u', 'b', 'l', 's'].map(|letter| letters.matches(letter).count() as u64);
-    Tally { passed, failed, overran, unsupported, broken, long, slow, calls: 0 }
+    let [passed, failed, overran, unsupported, broken, long, slow, stuck] =
+        ['p', 'f', 'o', 'u', 'b', 'l', 's', 'h'].map(|letter| letters.matches(letter).count() as u64);
+    Tally { passed, failed, overran, unsupported, broken, long, slow, stuck, calls: 0 }
 }
 
 #[test]
@@ -172,6 +172,8 @@ fn plain_tests_are_classified_by_their_seeds_and_a_native_run() {
         ("uf", false, false, [BySeeds(Flaky); 4]),
         ("pb", false, false, [BySeeds(Broken); 4]),
         ("ps", false, false, [BySeeds(Slow); 4]),
+        ("psh", false, false, [BySeeds(Finding::Hang); 4]),
+        ("pfsh", false, false, [BySeeds(Flaky); 4]),
         ("f", false, false, failing(BySeeds(Differs))),
         ("f", false, true, failing(ByGap(Unsupported))),
         ("o", false, true, failing(ByGap(Inconclusive))),
@@ -230,19 +232,13 @@ fn ledger_describes_only_the_misses_of_the_asked_obligation() {
 }
 
 #[test]
-fn hang_is_no_long_wait() {
-    let is_long_wait = |obligation| judge(&runs(obligation, "-"), Whole, false).problems[0].is_long_wait;
-    assert_eq!([Obligation::Timeout, Obligation::Termination].map(is_long_wait), [true, false]);
-}
-
-#[test]
 fn event_fails_its_run_unless_it_is_expected_or_allowed() {
     let skipped = |has_other_faults, is_expected| Event::SkippedFault { has_other_faults, is_expected };
     for (event, name, expected) in [
         (Event::Reproduction { is_symptom: true }, "violations", [false; 2]),
         (Event::Reproduction { is_symptom: false }, "violations", [true; 2]),
-        (Event::Disturbance { is_broken: false }, "violations", [false; 2]),
-        (Event::Disturbance { is_broken: true }, "violations", [true; 2]),
+        (Event::Hang, "hangs", [false, true]),
+        (Event::Hang, "missing-timeouts", [true; 2]),
         (Event::Violation, "violations", [false, true]),
         (Event::Crash, "crashes", [false, true]),
         (skipped(false, false), "unused-faults", [false, true]),
@@ -257,6 +253,8 @@ fn event_fails_its_run_unless_it_is_expected_or_allowed() {
 
 #[test]
 fn only_a_disturbed_run_makes_a_test_fragile() {
-    let findings = [(true, false), (false, false), (true, true)].map(|it| plain::classify_request_search(it.0, it.1));
+    let findings =
+        [(true, false), (false, false), (true, true)].map(|it| plain::classify_request_search(it.0, it.1, false));
     assert_eq!(findings, [Finding::Fragile, Finding::Flaky, Finding::Broken]);
+    assert_eq!(plain::classify_request_search(true, false, true), Finding::Hang);
 }

@@ -38,6 +38,8 @@ pub struct Found {
     pub(super) crash_states: Option<CrashStates>,
     /// Remarks, such as the pinned runs that pass.
     pub(crate) notes: Vec<String>,
+    /// The failures that the faults of the search have caused in a plain test.
+    pub(crate) seen: Vec<super::census::Seen>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
@@ -116,6 +118,7 @@ impl Found {
             tolerated: None,
             crash_states: None,
             notes: vec![],
+            seen: vec![],
             isolated: None,
         }
     }

@@ -11,7 +11,7 @@ use super::debug;
 use super::determinism::DeterminismCheck;
 use super::diagnose::{Case, Diagnosis};
 use super::environment::Check;
-use super::exhaust::Bounds;
+use super::exhaust::{Bounds, Comparison, PLAIN_TEST};
 use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
 use super::logs::TraceOutput;
@@ -27,6 +27,7 @@ use super::worker::{self, SearchPosition, WorkerAction};
 use crate::text::visible;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
+use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
 use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
@@ -50,6 +51,7 @@ pub(super) struct RunDigest {
     pub(super) cost: Duration,
     pub(super) start_cost: Duration,
     pub(super) failure: Option<Box<Failure>>,
+    pub(super) test_failure: Option<Box<TestFailure>>,
     killed_by: Option<i32>,
     output_lines: u64,
     has_declared_faults: bool,
@@ -80,6 +82,7 @@ impl RunDigest {
             files: Box::default(),
             config: None,
             failure: outcome.failure.map(Box::new),
+            test_failure: outcome.executables.test.failure.map(Box::new),
         }
     }
 
@@ -151,7 +154,7 @@ impl Search {
         // Nobody reads the output of a worker, and its heap must not depend on real time.
         let interval = self.progress_interval.filter(|_| !worker::is_worker())?;
         let seeds = (!self.bounds.is_exhaustive()).then(|| self.cases.len());
-        Some(Ticker::start(&self.subject.path, Arc::clone(&self.state), seeds, interval))
+        Some(Ticker::start(&self.subject.path, Arc::clone(&self.state), (seeds, self.time_budget), interval))
     }
 
     /// Runs the cases of this search and returns the result.
@@ -200,6 +203,10 @@ impl Search {
     pub(super) fn runner<'a>(&self, test: Test<'a>, position: SearchPosition) -> Runner<'a> {
         let mut runner = Runner::new(test, self.config.clone(), self.jobs);
         (runner.strategy, runner.symptoms) = (self.strategy, self.symptoms);
+        if let Some(test) = PLAIN_TEST.get() {
+            runner.comparison = Some(Comparison::new(test).into());
+            runner.config.search.must_pass |= test.must_pass;
+        }
         runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);
         runner.isolator = Arc::new(Isolator::new(self.isolation, position, self.patience));
         runner
@@ -220,7 +227,7 @@ impl Search {
         let virtual_time = digests.iter().fold(Duration::ZERO, |sum, b| sum.saturating_add(b.1.virtual_time));
         let diverged = self.trace_warning(digests);
         // A test binary contains the path of its checkout, so it differs on each machine.
-        let compares_files = diverged.is_some() || self.subject.own_crate() != super::census::CRATE;
+        let compares_files = diverged.is_some() || !self.subject.is_ordinary();
         let files = digests.first().filter(|_| compares_files).map_or(&[][..], |(_, digest)| &digest.files);
         let changes = self.expected_files.changes(files, diverged.is_some());
         let hangs = digests
@@ -292,6 +299,7 @@ impl Search {
             tolerated: None,
             crash_states: None,
             notes,
+            seen: vec![],
             isolated: None,
         }
     }

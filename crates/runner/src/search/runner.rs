@@ -121,8 +121,8 @@ impl<'a> Runner<'a> {
 
     /// Changes the verdict of a run, if the search expects its failure or has checks of its own.
     fn revise(&self, config: &SimConfig, outcome: &mut RunOutcome) {
-        self.symptoms.inspect(|it| it.accept(outcome));
         self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
+        self.symptoms.inspect(|it| it.accept(outcome));
     }
 
     /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own

@@ -219,7 +219,16 @@ impl Session {
         let failure = found.sections().filter(|_| summary.report.is_some());
         let declaration = (!self.subject.is_standalone).then(|| self.declaration(found));
         let (progress, counts_runs) = (self.progress(found), self.counts_runs());
-        let extras = Extras { declaration, failure, seeds_left, progress, counts_runs, notes: &found.notes, ..judged };
+        let extras = Extras {
+            declaration,
+            failure,
+            seeds_left,
+            progress,
+            counts_runs,
+            notes: &found.notes,
+            test_failures: &found.seen,
+            ..judged
+        };
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();

@@ -92,8 +92,9 @@ pub(super) struct Snapshots {
 }
 
 impl Snapshots {
-    pub(super) fn within(budget: Bytes) -> Self {
-        Self { budget: budget.0, ..Self::default() }
+    /// Begins a search. The workers may still have the snapshots of an earlier one.
+    pub(super) fn begin(&mut self, budget: Bytes) {
+        *self = Self { budget: budget.0, size: self.size, ..Self::default() };
     }
 
     /// Returns the place at which the next run, which has these settings, should take a snapshot.

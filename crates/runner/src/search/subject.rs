@@ -111,6 +111,11 @@ impl Subject {
         self.id.split("::").nth(1).unwrap_or_default()
     }
 
+    /// Returns whether the test is one of `cargo tumult test`, or a program.
+    pub(super) fn is_ordinary(&self) -> bool {
+        self.own_crate() == super::census::CRATE
+    }
+
     /// Returns the crates under test, as far as they are known: the package's library and the test's own crate.
     pub(crate) fn crates(&self) -> Vec<String> {
         let library = self.package.replace('-', "_");
@@ -143,7 +148,7 @@ impl Subject {
         let (path, features) = (&self.path, self.features());
         if self.is_standalone {
             // The path of an ordinary test begins with its target. Programs and experiment files are not built.
-            let is_built = self.own_crate() == super::census::CRATE && !self.features.starts_with("--exec");
+            let is_built = self.is_ordinary() && !self.features.starts_with("--exec");
             let (_, name) = path.split_once("::").filter(|_| is_built)?;
             return Some(format!("{} test --exact {name}{features}", command_name()));
         }

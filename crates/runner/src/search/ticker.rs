@@ -39,6 +39,8 @@ pub fn progress_prefix(test: &str) -> String {
 pub(super) struct SearchState {
     /// Number of cases that have ended.
     runs: AtomicU64,
+    /// The number at which a search of requests or crash points ends; 0 while it is unknown.
+    planned: AtomicU64,
     /// The sum of their ledgers. A search of a million runs could not keep one for each.
     ledger: Mutex<Ledger>,
     /// The current work, if its runs are not among the cases.
@@ -53,6 +55,11 @@ impl SearchState {
     /// Notes the end of a case.
     pub(super) fn count_run(&self) {
         self.runs.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Notes that this number of cases is left.
+    pub(super) fn plan(&self, further: usize) {
+        self.planned.store(self.runs.load(Ordering::Relaxed) + further as u64, Ordering::Relaxed);
     }
 
     pub(super) fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -98,10 +105,15 @@ pub(super) struct Ticker {
 }
 
 impl Ticker {
-    /// Starts to print the `state` of a search with this number of `seeds`; an exhaustive search has none.
-    pub(super) fn start(test: &str, state: Arc<SearchState>, seeds: Option<u64>, interval: Duration) -> Self {
+    /// Starts to print the `state` of a search with this number of `seeds`, unless it is exhaustive, and this time `budget`.
+    pub(super) fn start(
+        test: &str,
+        state: Arc<SearchState>,
+        (seeds, budget): (Option<u64>, Option<Duration>),
+        interval: Duration,
+    ) -> Self {
         let (prefix, begun, (stop, stopped)) = (progress_prefix(test), Instant::now(), channel());
-        let mut lines = Lines::new(seeds, interval);
+        let mut lines = Lines { budget, ..Lines::new(seeds, interval) };
         let print = move || {
             while stopped.recv_timeout((interval / TICKS).max(TICK_MIN)) == Err(RecvTimeoutError::Timeout) {
                 for line in lines.due(&state, begun.elapsed()) {
@@ -128,6 +140,7 @@ impl Drop for Ticker {
 /// Decides which lines are printed at which time.
 struct Lines {
     seeds: Option<u64>,
+    budget: Option<Duration>,
     interval: Duration,
     /// The time after the start at which the state is printed next.
     next: Duration,
@@ -136,7 +149,7 @@ struct Lines {
 
 impl Lines {
     const fn new(seeds: Option<u64>, interval: Duration) -> Self {
-        Self { seeds, interval, next: interval, has_shown_failure: false }
+        Self { seeds, budget: None, interval, next: interval, has_shown_failure: false }
     }
 
     fn due(&mut self, state: &SearchState, elapsed: Duration) -> Vec<String> {
@@ -149,16 +162,28 @@ impl Lines {
         }
         self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
         let (runs, activity) = (state.runs.load(Ordering::Relaxed), *state.activity());
-        let doing = match (activity, self.seeds) {
+        let (total, unit) = self.seeds.map_or((state.planned.load(Ordering::Relaxed), "runs"), |all| (all, "seeds"));
+        let after = format!("after {} s", elapsed.as_secs());
+        vec![match activity {
             _ if self.has_shown_failure && !state.is_walking.load(Ordering::Relaxed) => {
-                "examining the failure".to_owned()
+                format!("examining the failure {after}")
             }
-            (Some(activity), _) => activity.to_owned(),
-            (_, Some(seeds @ 2..)) => format!("{runs} of {seeds} seeds done"),
-            (_, None) if runs > 1 => format!("{runs} runs done"),
-            _ => "still running".to_owned(),
-        };
-        vec![format!("{doing} after {} s", elapsed.as_secs())]
+            Some(activity) => format!("{activity} {after}"),
+            None if total > 1 => {
+                format!("{runs} of {total} {unit} done {after}{}", self.time_left(runs, total, elapsed))
+            }
+            None if runs > 1 => format!("{runs} runs done {after}"),
+            None => format!("still running {after}"),
+        }]
+    }
+
+    fn time_left(&self, done: u64, total: u64, elapsed: Duration) -> String {
+        let needed = elapsed.as_secs().saturating_mul(total.saturating_sub(done)).checked_div(done).unwrap_or(0);
+        match self.budget.map_or(needed, |budget| needed.min(budget.saturating_sub(elapsed).as_secs())) {
+            0 => String::new(),
+            seconds @ ..120 => format!(", about {seconds} s left"),
+            seconds => format!(", about {} min left", seconds / 60),
+        }
     }
 }
 
@@ -172,9 +197,19 @@ mod tests {
         let mut due = |seconds| lines.due(&state, Duration::from_secs(seconds));
         assert_eq!((0..200).filter(|at| !due(*at).is_empty()).collect::<Vec<_>>(), [10, 20, 40, 80, 140]);
         state.count_run();
-        assert_eq!(due(200), ["1 of 5 seeds done after 200 s"]);
+        assert_eq!(due(200), ["1 of 5 seeds done after 200 s, about 13 min left"]);
         state.failure.set(vec!["lost".into()]).unwrap();
         assert_eq!([due(201), due(202), due(260)].concat(), ["lost", "examining the failure after 260 s"]);
+    }
+
+    #[test]
+    fn exhaustive_search_shows_its_total_and_ends_with_its_budget() {
+        let state = SearchState::default();
+        state.count_run();
+        state.plan(4);
+        let line = |budget| Lines { budget, ..Lines::new(None, INTERVAL) }.due(&state, INTERVAL);
+        assert_eq!(line(None), ["1 of 5 runs done after 10 s, about 40 s left"]);
+        assert_eq!(line(Some(3 * INTERVAL)), ["1 of 5 runs done after 10 s, about 20 s left"]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ mod sources;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::sync::OnceLock;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use serde_json::Value;
 use tumult_runtime::runtime::Failure;
@@ -19,27 +19,29 @@ pub use sources::{in_urls, in_variable, places_in_urls};
 /// Shorter secrets are not masked, because they would also match unrelated words and numbers.
 pub const LEN_MIN: usize = 6;
 
-static OF_PROCESS: OnceLock<Mask> = OnceLock::new();
+static OF_PROCESS: RwLock<Option<Arc<Mask>>> = RwLock::new(None);
 
-/// Masks these secrets from now on. Only the first call in a process counts.
+/// Masks these secrets from now on, instead of any earlier ones.
 ///
 /// A secret that is a part of a `public` name stays: results are found by those names, and so must contain them.
 pub fn hide(secrets: &[String], public: &[&str]) {
     let mut mask = Mask::of(secrets);
     mask.spellings.retain(|secret| !public.iter().any(|name| name.contains(secret)));
-    if !mask.spellings.is_empty() {
-        _ = OF_PROCESS.set(mask);
-    }
+    *OF_PROCESS.write().unwrap_or_else(PoisonError::into_inner) = (!mask.spellings.is_empty()).then(|| mask.into());
+}
+
+fn of_process() -> Option<Arc<Mask>> {
+    OF_PROCESS.read().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 /// Returns whether this process has secrets.
 pub(crate) fn exist() -> bool {
-    OF_PROCESS.get().is_some()
+    of_process().is_some()
 }
 
 /// Returns a text without the secrets of this process.
 pub(crate) fn masked(text: &str) -> String {
-    OF_PROCESS.get().map_or_else(|| text.to_owned(), |mask| mask.text(text))
+    of_process().map_or_else(|| text.to_owned(), |mask| mask.text(text))
 }
 
 /// Returns binary data without the secrets of this process.
@@ -52,7 +54,7 @@ pub(crate) fn masked_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
 
 /// Returns a JSON document that we have serialized, without the secrets of this process.
 pub(crate) fn masked_json(json: String) -> String {
-    let Some(mask) = OF_PROCESS.get() else { return json };
+    let Some(mask) = of_process() else { return json };
     let value = mask.value(serde_json::from_str(&json).expect("the document is our own"));
     if json.starts_with("{\n") { format!("{value:#}") } else { value.to_string() }
 }

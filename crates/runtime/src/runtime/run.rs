@@ -83,6 +83,8 @@ pub trait UnmodifiedPrograms: Any {
     fn children(&self, machine: ProcessId) -> Vec<(i32, String)>;
     /// Sends the signal with this number to one of these processes.
     fn signal_child(&self, machine: ProcessId, pid: i32, signal: i32);
+    /// Sends `SIGINT` to the first process of a machine.
+    fn interrupt(&self, machine: ProcessId);
     /// Returns the ID of the kernel thread that belongs to the main thread of a machine.
     fn kernel_thread(&self, machine: ProcessId) -> Option<i32>;
     /// Writes a core file of a machine's executable, which is the calling one or else the first one, and returns the path of

@@ -11,17 +11,21 @@ pub struct Position {
     pub at: Option<Time>,
     /// The number of events before it.
     pub events: u64,
+    /// `false` within the start-up of a plain test, when its servers are ready and it is not loaded yet.
+    pub has_test: bool,
 }
 
 impl Position {
+    /// The limit that includes the start of the servers of a plain test.
+    pub const SERVERS: Self = Self { has_test: false, ..Self::STARTED };
     /// The limit that includes the start-up.
-    pub const STARTED: Self = Self { at: None, events: u64::MAX };
+    pub const STARTED: Self = Self { at: None, ..Self::END };
     /// The limit that includes the whole run.
-    pub const END: Self = Self { at: Some(Time::MAX), events: u64::MAX };
+    pub const END: Self = Self { at: Some(Time::MAX), events: u64::MAX, has_test: true };
 
     /// Returns whether `limit` includes this place.
     pub fn is_within(self, limit: Self) -> bool {
-        self.at <= limit.at && self.events <= limit.events
+        self.at <= limit.at && self.events <= limit.events && self.has_test <= limit.has_test
     }
 }
 

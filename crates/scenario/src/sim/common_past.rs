@@ -10,7 +10,8 @@ use tumult_runtime::runtime::snapshots::Position;
 
 /// Returns the limit up to which two runs are the same, or `None` if they can differ from their beginning.
 pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
-    if of_start_up(one) != of_start_up(other) || one.start_up_cycle() != other.start_up_cycle() {
+    let has_test = of_start_up(one) == of_start_up(other);
+    if !has_test && of_servers(one)? != of_servers(other)? || one.start_up_cycle() != other.start_up_cycle() {
         return None;
     }
     let branches = [one.choices.branch, other.choices.branch];
@@ -19,7 +20,15 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     let events = first_branch.map_or(Some(u64::MAX), |event| event.checked_sub(1))?;
     let inspections = [one, other].into_iter().filter_map(|config| config.search.inspection);
     let before = inspections.map(|inspection| inspection.from.as_nanos().checked_sub(1).map(Time::from_nanos));
-    Some(Position { at: before.fold(last_common_time(one, other), Option::min), events })
+    Some(Position { at: before.fold(last_common_time(one, other), Option::min), events, has_test })
+}
+
+/// Returns the settings of a start-up without the test and its inputs, if it shares its servers.
+fn of_servers(config: &SimConfig) -> Option<SimConfig> {
+    let mut servers = config.search.keeps_start_up.then(|| of_start_up(config))?;
+    servers.search.test.take()?;
+    servers.choices.buggify = None;
+    Some(servers)
 }
 
 /// Returns the settings without those that only matter after the start-up, and without the branch.
@@ -112,6 +121,19 @@ mod tests {
         assert_eq!(with(Choices::varied(&[Variation::StartTime(1), Variation::Atomics(2)])), Some(Position::STARTED));
         assert_eq!(with(Choices::varied(&[Variation::TestThreads(2)])), None);
         assert_eq!(with(Choices { absent: vec!["a".into()], ..Choices::default() }), None);
+    }
+
+    #[test]
+    fn different_tests_share_only_the_start_of_their_servers() {
+        let of = |test: &str, lists_requests: bool| {
+            let search = SearchOptions { test: Some(test.into()), keeps_start_up: true, ..SearchOptions::default() };
+            SimConfig { search: SearchOptions { lists_requests, ..search }, ..SimConfig::default() }
+        };
+        let others = [of("a", false), of("b", false), of("b", true)];
+        assert_eq!(
+            others.map(|it| common_past(&of("a", false), &it)),
+            [Some(Position::END), Some(Position::SERVERS), None]
+        );
     }
 
     #[test]

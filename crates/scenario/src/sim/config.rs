@@ -75,6 +75,10 @@ pub struct SearchOptions {
     pub lists_requests: bool,
     /// A time before which the request that the last fault of the plan waits for is known not to come.
     pub request_at: Option<Time>,
+    /// The plain test, in a format of the test function, if several share their servers.
+    pub test: Option<String>,
+    /// Whether a plain test must pass despite the faults of a search.
+    pub must_pass: bool,
     /// The inspection before which the run pauses.
     pub inspection: Option<crate::requests::Inspection>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.

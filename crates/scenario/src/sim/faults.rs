@@ -9,9 +9,9 @@
 
 use std::time::Duration;
 
-use super::Sim;
 use super::startup::crashes::as_start_up_cycle;
 use super::triggers::Triggers;
+use super::{Process, Sim};
 use crate::fault::{Budget, Fault, FaultKind, Moment, Outcome, Plan, PlannedFault, Profile, Style, When, moments};
 use tumult_base::{Error, OrPanic, Time};
 use tumult_runtime::runtime::Cause;
@@ -36,6 +36,8 @@ pub(super) struct Faults {
     /// The result of the inspection, if the run has had one.
     pub(super) inspected: Option<String>,
     pub(super) profiles: Vec<(Profile, Duration)>,
+    /// The arguments of [`Sim::spare`].
+    pub(super) spared: Vec<Process>,
     /// The faults that the system claims to tolerate.
     pub(super) budget: Option<Budget>,
     /// Every fault that was armed, as planned.
@@ -257,7 +259,8 @@ impl Sim {
 
     /// Adds the budget, the names and the zones of the simulation to a profile.
     fn complete(&self, profile: &Profile) -> Profile {
-        let mut profile = self.with_zones(profile);
+        let spared = self.faults.spared.iter().map(|process| self.name(*process));
+        let mut profile = spared.fold(self.with_zones(profile), Profile::spare);
         profile.upgradable = self.upgradable();
         self.with_names(match &self.faults.budget {
             Some(budget) => profile.within_budget(budget),
@@ -308,6 +311,9 @@ impl Sim {
         };
         self.begin_period(true);
         self.arm(chosen, self.now());
+        if let Some(test) = self.startup.deferred.take() {
+            self.run.world.borrow_mut().start(test);
+        }
     }
 
     pub(super) fn arm(&mut self, faults: Vec<PlannedFault>, from: Time) {

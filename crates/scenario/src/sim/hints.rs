@@ -76,6 +76,7 @@ impl Sim {
             output_lines: all.output_lines,
             requests: reported.and_then(|_| all.requests.clone()),
             launched: all.launched.iter().map(|process| process.0).collect(),
+            test: all.test.outcome.clone(),
             harness: all.harness.clone(),
             files: all.files().to_vec(),
             inputs: all.inputs.iter().chain(copied).map(|path| path.display().to_string()).collect(),

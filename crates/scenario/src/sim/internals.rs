@@ -1,25 +1,25 @@
 //! [`SimInternals`]: the methods of [`Sim`] that only tumult's own crates use.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{Process, RunHooks, Sim, Surprise};
+use super::{Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
 use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
-use crate::requests::Inspection;
+use crate::process::{ProcessFunction, error_of};
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
-use tumult_kernel::net::tcp::StreamId;
 use tumult_runtime::runtime::incidents::Death;
 use tumult_runtime::runtime::{Cause, Failure, Run};
-use tumult_runtime::task::Until;
 
 /// The parts of [`Sim`] that only tumult's own crates use.
 #[doc(hidden)]
 pub trait SimInternals {
+    /// Runs the startup, unless that is over.
+    fn start(&mut self);
+
     /// Runs until `limit`, whether or not the client processes have finished. Returns false if the run has failed.
     fn advance_to(&mut self, limit: Time) -> bool;
 
@@ -40,18 +40,26 @@ pub trait SimInternals {
     /// Returns the hooks that the executor calls.
     fn hooks(&self) -> &Rc<RunHooks>;
 
-    /// Runs until the clients have finished or hang. This sets the time limit, so [`try_run`](Sim::try_run) then returns
-    /// the result.
-    fn run_while_progressing(&mut self);
+    /// Makes a client the plain test, which can start `with_triggers` instead of after the startup.
+    fn declare_test(&mut self, process: Process, with_triggers: bool);
 
-    /// Does the same with a fixed limit.
-    fn run_within(&mut self, limit: Duration);
+    /// Returns the plain test of this run, if several share their servers. It changes when the run continues from a snapshot.
+    fn selected_test(&self) -> Option<&str>;
 
-    /// Returns the inspection before which the run has paused, and the connections to its server with their clients.
-    fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)>;
+    /// Sets the function that follows such a snapshot.
+    fn select_test_with(&mut self, select: SelectTest);
 
-    /// Ends the run with the result of its inspection.
-    fn end_inspection(&mut self, result: String);
+    /// Replaces the function of a client that has not started. Its files stay.
+    fn replace_client<T: std::fmt::Debug + 'static>(&mut self, process: Process, function: impl ProcessFunction<T>);
+
+    /// Runs until the clients have finished, and fails the run if the plain test hangs or exceeds its `timeout`.
+    fn await_test(&mut self, timeout: Option<Duration>);
+
+    /// Ends the faults, and lets the machines that they have hit recover.
+    fn recover_from_faults(&mut self);
+
+    /// Sets the function that makes the run's inspection, if a search asks for one.
+    fn inspect_with(&mut self, inspector: Inspector);
 
     /// Returns the violations that the run has collected.
     fn violations(&self) -> Vec<Violation>;
@@ -94,6 +102,10 @@ pub trait SimInternals {
 }
 
 impl SimInternals for Sim {
+    fn start(&mut self) {
+        Self::start(self);
+    }
+
     fn advance_to(&mut self, limit: Time) -> bool {
         Self::advance_to(self, limit)
     }
@@ -118,24 +130,33 @@ impl SimInternals for Sim {
         &self.hooks
     }
 
-    fn run_while_progressing(&mut self) {
-        Self::run_while_progressing(self);
+    fn declare_test(&mut self, process: Process, with_triggers: bool) {
+        Self::declare_test(self, process);
+        self.startup.deferred = with_triggers.then_some(process);
     }
 
-    fn run_within(&mut self, limit: Duration) {
-        self.time_limit(limit);
-        self.start();
-        if !self.has_failed() {
-            self.execute(Time::ZERO + limit, Until::Clients);
-        }
+    fn selected_test(&self) -> Option<&str> {
+        self.config.search.test.as_deref()
     }
 
-    fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)> {
-        Self::begin_inspection(self)
+    fn select_test_with(&mut self, select: SelectTest) {
+        self.snapshots.select_test = Some(select);
     }
 
-    fn end_inspection(&mut self, result: String) {
-        (self.faults.inspected, self.finished) = (Some(result), true);
+    fn replace_client<T: std::fmt::Debug + 'static>(&mut self, process: Process, function: impl ProcessFunction<T>) {
+        self.run.factories.borrow_mut()[process.index()] = Some(self.factory(process, function, error_of));
+    }
+
+    fn await_test(&mut self, timeout: Option<Duration>) {
+        Self::await_test(self, timeout);
+    }
+
+    fn recover_from_faults(&mut self) {
+        Self::recover_from_faults(self);
+    }
+
+    fn inspect_with(&mut self, inspector: Inspector) {
+        self.inspector = Some(inspector);
     }
 
     fn violations(&self) -> Vec<Violation> {

@@ -33,10 +33,10 @@ mod obligations;
 mod open_ends;
 mod operations;
 mod outputs;
+mod plain_test;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
-mod progress;
 mod redraws;
 mod report;
 mod requests;
@@ -86,12 +86,14 @@ pub use links::LinkSetter;
 pub use machines::MachineSetter;
 pub use names::AliasSetter;
 pub use operations::OperationPattern;
+pub use plain_test::FREE_TIME;
 pub use report::Report;
+pub use requests::Inspector;
 pub use roles::Roles;
 pub(crate) use run_once::RunFailed;
 pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
-pub use snapshots::{HAS_SNAPSHOTS, Resume};
+pub use snapshots::{HAS_SNAPSHOTS, Resume, SelectTest};
 pub use startup::crashes::START_UP_CYCLE;
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
@@ -151,6 +153,7 @@ pub struct Sim {
     /// The histories declared so far.
     histories: Vec<Box<dyn histories::AnyHistory>>,
     symmetric: Vec<Vec<u32>>,
+    inspector: Option<Inspector>,
     /// Number of processes that were declared before the run.
     declared_first: usize,
     /// The last field, so that the destructors of the others still find the run.
@@ -228,6 +231,7 @@ impl Sim {
             samplings: vec![],
             histories: vec![],
             symmetric: vec![],
+            inspector: None,
             declared_first: 0,
             guard,
         }

@@ -70,6 +70,7 @@ impl Sim {
             isolation: _,
             workloads: _,
             symmetric: _,
+            inspector: _,
             declared_first: _,
             guard: _,
         } = self;

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{PlannedFaultInternals as _, Sim, SimConfig};
+use super::{PlannedFaultInternals as _, Sim, SimConfig, SimInternals as _};
 use crate::fault::{Fault, PlannedFault};
 use crate::requests::{DECODERS, Inspection, Listing, Pattern};
 use tumult_base::{Time, fixed_words};
 use tumult_kernel::net::tcp::StreamId;
+use tumult_runtime::runtime::Cause;
+
+/// Returns the result of an inspection. It also gets the connections to the server, with their clients.
+pub type Inspector = Box<dyn FnOnce(&mut Sim, Inspection, BTreeSet<(u32, StreamId)>) -> String>;
 
 /// The period in which a search can add a fault.
 #[derive(Debug, Default)]
@@ -94,12 +98,16 @@ impl Sim {
         self.config.search.inspection.map_or(limit, |inspection| limit.min(inspection.from))
     }
 
-    pub(super) fn begin_inspection(&mut self) -> Option<(Inspection, BTreeSet<(u32, StreamId)>)> {
-        let inspection = self.config.search.inspection.take()?;
+    /// Ends the run with its inspection, if that is due before `limit`.
+    pub(super) fn inspect_if_due(&mut self, limit: Time) {
+        let Some(inspection) = self.config.search.inspection.take_if(|it| it.from <= limit) else { return };
         let mut injector = self.hooks.injector.borrow_mut();
         let all = &injector.read_requests(&mut self.run.world.borrow_mut()).exchanges;
         let of_server = all.iter().filter(|exchange| exchange.receiver == inspection.server);
-        Some((inspection, of_server.map(|exchange| (exchange.sender, exchange.connection)).collect()))
+        let connections = of_server.map(|exchange| (exchange.sender, exchange.connection)).collect();
+        drop(injector);
+        self.faults.inspected = self.inspector.take().map(|inspect| inspect(self, inspection, connections));
+        self.fail_at(self.now(), Cause::Undecided { what: "the run has ended with its inspection".into() })
     }
 
     /// Says why a fault has waited in vain for a request.

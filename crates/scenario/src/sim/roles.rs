@@ -3,11 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Process, Sim};
+use tumult_kernel::disk::CrashPoints;
 
 /// The roles of the processes of a finished run, by process ID.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
-    /// The processes that a fault of the plan can kill: servers that were declared before the run.
+    /// The processes that a fault of the plan can kill: servers that were declared before the run, and are not spared.
     pub servers: Vec<u32>,
     /// The processes that were running at the end.
     pub running: Vec<u32>,
@@ -37,6 +38,20 @@ impl Sim {
         self.symmetric.push(group);
     }
 
+    /// Keeps random faults and all searches from stopping a process, such as an in-memory stand-in for a third party.
+    /// Network faults and the faults that the test declares still reach it.
+    pub fn spare(&mut self, process: Process) {
+        self.faults.spared.push(process);
+    }
+
+    /// Returns the crash points so far, without those of spared processes.
+    pub(super) fn take_crash_points(&self) -> Option<CrashPoints> {
+        let now = self.now();
+        let mut found = self.run.world.borrow_mut().disks.take_crash_points(now)?;
+        found.points.retain(|point| self.faults.spared.iter().all(|spared| spared.0 != point.process));
+        Some(found)
+    }
+
     /// Returns whether the process is running or paused: it was started, and has neither finished nor crashed.
     pub fn is_running(&self, process: Process) -> bool {
         self.run.world.borrow().processes.get(process).is_alive()
@@ -49,7 +64,9 @@ impl Sim {
             all.map(|(id, _)| id.0).collect()
         };
         Roles {
-            servers: ids(&|id, client, _| !client && id.index() < self.declared_first),
+            servers: ids(&|id, client, _| {
+                !client && id.index() < self.declared_first && !self.faults.spared.contains(&id)
+            }),
             running: ids(&|_, _, alive| alive),
             symmetric: self.symmetric.clone(),
         }

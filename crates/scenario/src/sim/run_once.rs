@@ -194,7 +194,7 @@ impl Sim {
         let (is_triggered, limits) = (self.is_triggered(&faults), self.fault_limits());
         let surprises = self.surprises();
         let (roles, listing) = (self.roles(), self.take_listing());
-        let budget = self.budget_verdict();
+        let (budget, crash_points) = (self.budget_verdict(), self.take_crash_points());
         let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
         executables.stuck = servers.stuck;
         executables.output.extend(servers.output);
@@ -204,7 +204,6 @@ impl Sim {
         }
         let features = world.core.trace.take_features();
         let now = world.now();
-        let crash_points = world.disks.take_crash_points(now);
         RunOutcome {
             seed,
             failure,

@@ -25,11 +25,15 @@ pub const HAS_SNAPSHOTS: bool = cfg!(feature = "executables");
 /// Returns the settings of a run that continues from a snapshot, based on those of the run that has taken it.
 pub type Resume = fn(&SimConfig) -> SimConfig;
 
+/// Gives a plain test the command that the settings of its run ask for.
+pub type SelectTest = Box<dyn FnOnce(&mut Sim)>;
+
 /// The state of a run that concerns snapshots.
 #[derive(Default)]
 pub(super) struct SnapshotState {
     /// `None` if the run cannot take a snapshot.
     pub(super) resume: Option<Resume>,
+    pub(super) select_test: Option<SelectTest>,
     pub(super) taken: Option<Result<Snapshot, String>>,
     /// The limit that the test has set, which also overrides that of a continued run.
     pub(super) declared_time_limit: Option<Duration>,
@@ -58,6 +62,16 @@ impl Sim {
             && self.workloads.is_empty()
     }
 
+    /// Takes the snapshot before a plain test is loaded, if that is wanted. A run that continues from it may have another test.
+    pub(super) fn share_servers(&mut self) {
+        if self.wanted_limit().is_some_and(|limit| !limit.has_test)
+            && let Some(select_test) = self.snapshots.select_test.take()
+        {
+            self.take_snapshot(Position::SERVERS);
+            select_test(self);
+        }
+    }
+
     /// Takes the snapshot after the start-up, if that is wanted. The processes `last` have not begun their work.
     pub(super) fn share_start_up(&mut self, last: &[Process]) {
         let world = self.run.world.borrow();
@@ -69,7 +83,7 @@ impl Sim {
         drop(world);
         self.snapshots.start_cost = self.run.executables.borrow().cost;
         if self.wanted_limit().is_some_and(|limit| limit.at.is_none()) {
-            self.take_snapshot(None);
+            self.take_snapshot(Position::STARTED);
         }
     }
 
@@ -80,8 +94,16 @@ impl Sim {
         }
     }
 
-    /// Runs the executor like [`run_until`], and takes the wanted snapshot on the way.
-    pub(super) fn execute(&mut self, limit: Time, mut until: Until<'_>) -> Stop {
+    /// Runs the executor like [`run_until`], and takes the wanted snapshot or makes the inspection on the way.
+    pub(super) fn execute(&mut self, limit: Time, until: Until<'_>) -> Stop {
+        let stop = self.execute_with_snapshot(limit, until);
+        if matches!(stop, Stop::Reached | Stop::Empty) {
+            self.inspect_if_due(limit);
+        }
+        stop
+    }
+
+    fn execute_with_snapshot(&mut self, limit: Time, mut until: Until<'_>) -> Stop {
         if self.later_limit().is_none() {
             return run_until(&self.run, self.before_inspection(limit), until);
         }
@@ -109,7 +131,7 @@ impl Sim {
             if !was_paused {
                 return stop;
             }
-            self.take_snapshot(Some(self.now()));
+            self.take_snapshot(Position { at: Some(self.now()), ..Position::END });
         }
     }
 
@@ -133,8 +155,8 @@ impl Sim {
     }
 
     /// Takes the wanted snapshot now, unless it would be useless.
-    fn take_snapshot(&mut self, at: Option<Time>) {
-        let position = Position { at, events: self.run.world.borrow().core.trace.events() };
+    fn take_snapshot(&mut self, place @ Position { at, .. }: Position) {
+        let position = Position { events: self.run.world.borrow().core.trace.events(), ..place };
         let is_usable = self.wanted_limit().is_some_and(|limit| position.is_within(limit))
             && at.is_none_or(|at| self.later_limit().is_some() && !self.hooks.injector.borrow().has_cancelled(at));
         let Some(((wanted, room), resume)) = self.config.search.snapshot.take().zip(self.snapshots.resume) else {
@@ -143,7 +165,8 @@ impl Sim {
         let (time, processes) = (self.run.executables.borrow().cost, self.real_processes() as u32);
         let saves_time = time >= self.snapshots.saved_time + COPY_TIME * (processes + 1);
         // The start of an executable takes longer than its copy.
-        if is_usable && (saves_time || at.is_none() && processes > 0 || matches!(wanted, Wanted::At(_))) {
+        let saves_starts = at.is_none() && processes > 0 && self.snapshots.saved_time.is_zero();
+        if is_usable && (saves_time || saves_starts || matches!(wanted, Wanted::At(_))) {
             match take_snapshot(room) {
                 Ok(Taken::Original { size }) => self.snapshots.taken = Some(Ok(Snapshot { position, size })),
                 Ok(Taken::Continuation) => {

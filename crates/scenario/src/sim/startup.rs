@@ -24,6 +24,8 @@ pub(super) struct Startup {
     order: BTreeMap<Process, Vec<Process>>,
     /// The ordinary program, if the start-up ends with loading it.
     pub(super) loaded: Option<Process>,
+    /// The plain test of an experiment, which starts with the triggers.
+    pub(super) deferred: Option<Process>,
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
     /// The processes that are ready once they listen on a port.
@@ -133,6 +135,8 @@ impl Sim {
         if !self.config.choices.absent.is_empty() {
             present.retain(is_present);
         }
+        self.startup.deferred.take_if(|test| !present.contains(test));
+        present.retain(|process| Some(*process) != self.startup.deferred);
         self.startup.conditions.retain(|process, _| present.contains(process));
         let listeners = self.startup.conditions.iter().filter(|(_, it)| !it.declared.ports.is_empty());
         self.startup.listeners = listeners.map(|(process, _)| *process).collect();
@@ -158,6 +162,7 @@ impl Sim {
 
     /// Runs an ordinary program until it is loaded. Returns false if the run has failed.
     fn load(&mut self, program: Process) -> bool {
+        self.share_servers();
         let run = &self.run;
         run.executables.borrow_mut().loading = Some(Loading::Begun);
         run.world.borrow_mut().start(program);

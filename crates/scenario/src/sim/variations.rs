@@ -12,10 +12,8 @@ impl Sim {
     pub(crate) fn apply_variations(&mut self, process: Process) {
         // The runs of older tokens have no start-up.
         let has_start_up = self.config.search.keeps_start_up;
-        let mut executables = self.run.executables.borrow_mut();
-        executables.steps.inquiry.clone_from(&self.config.search.inquiry);
-        executables.tested = Some(process);
-        drop(executables);
+        self.run.executables.borrow_mut().steps.inquiry.clone_from(&self.config.search.inquiry);
+        self.declare_test(process);
         if has_start_up {
             self.startup.loaded = Some(process);
         } else {

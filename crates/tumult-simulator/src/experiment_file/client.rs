@@ -4,11 +4,15 @@ use std::fmt::Display;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime;
 use tumult_sim::experiments::Phases;
-use tumult_sim::{Observed, Time, time, verdict};
+use tumult_sim::{Observed, Time, time, trace, verdict};
 
-use super::definition::{Client, Request};
-use super::request::send;
+use super::definition::Client;
+use super::placeholders::Capture;
+use super::read_back::{Finding, WRONG_REPLY};
+use super::request::{Answer, Failed, Reason, send};
 use super::results::{Ended, Results};
 use super::{jobs, verify};
 
@@ -37,11 +41,12 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let every = client.every.0;
     if results.read(|results| results.begun == 0) {
         for request in &client.setup {
-            let mut ended = timed(results, request, None, time::now());
+            let attempt = || timed(results, None, time::now(), |given| send(request, 1, given));
+            let mut ended = attempt();
             while ended.value.is_err() {
                 record(results, ended);
                 thread::sleep(every);
-                ended = timed(results, request, None, time::now());
+                ended = attempt();
             }
             if !ended.captures.is_empty() {
                 results.update(|results| results.captures = ended.captures);
@@ -58,13 +63,35 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             results.begun = number;
             results.waiting.insert(number, begun);
         });
-        thread::spawn(move || record(&results, timed(&results, &client.request, Some(number), begun)));
+        thread::spawn(move || {
+            let flow = |given: &[_]| client.request.send(number, given).inspect_err(|it| judge(&results, number, it));
+            record(&results, timed(&results, Some(number), begun, flow));
+        });
     }
 }
 
-fn timed(results: &Observed<Results>, request: &Request, number: Option<u64>, begun: Time) -> Ended {
+/// Keeps the first wrong reply, and counts those that only may be wrong.
+fn judge(results: &Observed<Results>, number: u64, Failed { reason, text }: &Failed) {
+    let (run, now) = (runtime::current(), time::now());
+    let (name, is_first) = results.read(|results| (&results.client.name, results.read_back.wrong.is_none()));
+    if *reason == Reason::Mismatch {
+        run.with_ledger(|ledger| ledger.miss(Obligation::UnexpectedReplies, name, &|| text.clone()));
+    } else if *reason == Reason::Wrong && is_first {
+        // The run goes on for the journal. This event makes the report explain this moment, and not the end.
+        run.world.borrow_mut().core.trace.note(now, trace::Kind::Violation, 0, 0, b"a wrong reply");
+        let text = format!("request {number} of `{name}`, at {now}: {text}");
+        results.update(|results| results.read_back.wrong = Some(Finding::new(WRONG_REPLY, text, &[(number, vec![])])));
+    }
+}
+
+fn timed(
+    results: &Observed<Results>,
+    number: Option<u64>,
+    begun: Time,
+    send: impl FnOnce(&[Capture]) -> Result<Answer, Failed>,
+) -> Ended {
     let given = results.read(|results| results.captures.clone());
-    let (answer, at) = (send(request, number.unwrap_or(1), &given), time::now());
+    let (answer, at) = (send(&given), time::now());
     let took = (at - begun).saturating_sub(answer.as_ref().map_or(Duration::ZERO, |answer| answer.silence));
     let captures = answer.as_ref().map_or(given, |answer| answer.captures.clone());
     Ended { number, begun, at, took, captures, value: answer.map(|answer| answer.text).map_err(|failed| failed.text) }

@@ -6,17 +6,14 @@ use std::time::Duration;
 use serde::{Deserialize, Deserializer};
 use tumult_servers::Servers;
 use tumult_servers::workloads::{Guarantee, Kind, Protocol, SqlIsolation, Target, Workload};
-use tumult_sim::{Cause, Failure, Sim};
+use tumult_sim::Sim;
 
 use super::check::{is_among, is_positive, require};
 use super::definition::{Definition, keyed};
 use super::problem::Problem;
-use super::surprises;
-use super::system::{self, planned_faults};
 #[cfg(test)]
 use super::values::names_of;
 use super::values::{Named, Names, Span};
-use tumult_scenario::sim::SimInternals as _;
 
 /// A built-in workload, and the guarantee that its history must satisfy.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -189,27 +186,4 @@ pub(super) fn declare(
         workload.declare(sim, it.target(definition, servers)).names().to_vec()
     };
     definition.consistency.iter().flat_map(declare).collect()
-}
-
-/// Runs the workloads with the seed of `sim`.
-pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
-    let servers = system::declare(sim, definition, file);
-    let mut clients = declare(sim, definition, &servers, None);
-    clients.extend(definition.invariants.iter().map(|it| it.declare(sim, file)));
-    system::connect(sim, definition);
-    for fault in planned_faults(sim, definition) {
-        sim.fault(fault);
-    }
-    if let Some(random) = &definition.random_faults {
-        sim.draw_faults(random.profile(definition, &clients), definition.time_for_faults());
-    }
-    match sim.try_run() {
-        Ok(_) => {}
-        Err(Failure { cause: Cause::Violation { id, title, what, .. }, at, .. }) => {
-            sim.fail_at(at, Cause::Violation { id, title, what, site: file.to_owned() });
-        }
-        // The run keeps its failure.
-        Err(_) => return,
-    }
-    surprises::enforce(sim, definition, file);
 }

@@ -34,6 +34,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         .clients()
         .map(|(_, it)| (&*it.name, add_client(x, it, post, definition.disks.config(definition.disk))))
         .collect();
+    definition.test.iter().for_each(|test| test.declare(x, definition));
     for invariant in &definition.invariants {
         invariant.declare(x, file);
     }
@@ -57,6 +58,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         for results in clients.values() {
             results.update(|results| results.is_over = true);
         }
+        definition.test.iter().for_each(|test| test.wait(sim));
         for results in clients.values() {
             read_back::wait(sim, results, post);
         }
@@ -156,13 +158,14 @@ fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration, d
     let results = x.observe(name, Results::new(client));
     let (for_process, phases) = (results.clone(), x.phases());
     let program = process::program(move || client::run(client, &for_process, &phases, post)).shares_statics();
-    let requests = client.setup.iter().chain([&client.request]).chain(&client.verify).chain(&client.effects);
+    let program = client.files.iter().fold(program, |program, (simulated, real)| program.file(simulated, real));
+    let requests = client.setup.iter().chain(&client.request.0).chain(&client.verify).chain(&client.effects);
     let commands = requests.filter_map(|request| request.command.as_ref());
     let process = x.process(name, commands.fold(program, |program, command| program.executable(&command.0[0])));
     x.inner().executables.borrow_mut().incidents.requesters.push(process);
     x.disk(process, disk);
     for invariant in read_back::invariants(client) {
-        x.at_end(*invariant, &results);
+        x.at_end(invariant, &results);
     }
 
     x.probe(name, Unit::Ratio, every, sample(&results, every, |recent| recent.availability())).availability();

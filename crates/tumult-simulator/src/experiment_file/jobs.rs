@@ -1,5 +1,6 @@
 //! `effects`: counts how often each background job of a client has taken effect, after the end of POST.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,8 +12,9 @@ use super::check::require;
 use super::definition::{Client, Request};
 use super::problem::Problem;
 use super::read_back::{self, DUPLICATED, Finding, LATE, LOST, Sent, UNREACHABLE};
-use super::request::{Reason, quoted, send};
+use super::request::{Reason, quoted, send_in};
 use super::results::Results;
+use super::session::Session;
 
 const WITHIN: Duration = Duration::from_secs(60);
 const SETTLE: Duration = Duration::from_secs(300);
@@ -66,7 +68,7 @@ fn settle(client: &Client) -> Duration {
 
 /// Judges the jobs of a client that has sent its last request.
 pub(super) fn run(effects: &Request, results: &Observed<Results>) {
-    let jobs = Jobs { effects, results, client: results.read(|results| results.client) };
+    let jobs = Jobs { effects, results, client: results.read(|results| results.client), session: RefCell::default() };
     let findings = jobs.judge().unwrap_or_else(|why| vec![Finding::new(UNREACHABLE, why, &[])]);
     results.update(|results| results.read_back.findings = Some(findings));
 }
@@ -75,6 +77,7 @@ struct Jobs<'a> {
     client: &'a Client,
     effects: &'a Request,
     results: &'a Observed<Results>,
+    session: RefCell<Session>,
 }
 
 impl Jobs<'_> {
@@ -135,7 +138,7 @@ impl Jobs<'_> {
     /// Returns the jobs whose request has failed, if their number suffices to count their effects.
     fn unacknowledged(&self) -> Vec<Sent> {
         self.results.read(|Results { ended, captures, .. }| {
-            let names = super::request::sample_captures(&self.client.request, captures);
+            let names = self.client.request.sample_captures(captures);
             let can_count = !self.effects.uses(&names);
             let failed = ended.iter().filter(|it| it.value.is_err() && can_count);
             failed.filter_map(|it| Some((it.number?, captures.clone()))).collect()
@@ -156,7 +159,7 @@ impl Jobs<'_> {
     }
 
     fn count(&self, (number, captures): &Sent) -> Result<u64, String> {
-        let answer = send(self.effects, *number, captures).map(|answer| answer.text);
+        let answer = send_in(&mut self.session.borrow_mut(), self.effects, *number, captures).map(|answer| answer.text);
         self.results.update(|results| results.read_back.done += 1);
         match answer {
             Ok(text) if text.is_empty() => Ok(0),

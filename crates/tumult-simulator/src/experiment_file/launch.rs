@@ -9,6 +9,7 @@ use std::process::Command;
 use tumult_runner::failure_modes::run_standalone;
 use tumult_runner::search::{Replay, orphaned_pins};
 use tumult_scenario::experiments::{ExperimentInternals as _, Role};
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::search::{TestDecl, TestKind};
 use tumult_sim::{Experiment, Sim};
 
@@ -16,7 +17,8 @@ use super::definition::{Definition, Search};
 use super::failure_mode::{FailureMode, apply_guards};
 use super::secrets::Secrets;
 use super::syntax::Syntax;
-use super::{consistency, declare, load, missing, name, names, obligations, read};
+use super::{declare, load, missing, name, names, obligations, read, unphased};
+use crate::plain_test;
 
 /// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
 const PACKAGE: &str = "experiment-files";
@@ -40,9 +42,13 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
     let definition: &Definition = Box::leak(Box::new(definition));
     let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
     secrets.hide(declaration);
+    definition.test.iter().for_each(|test| plain_test::announce(test.must_pass, true));
     let (file, orphans) = (declaration.file, orphans_in(&folder));
     let conclude = |result: std::thread::Result<()>, sim: &Sim| {
         missing::add_hints(sim, definition, &folder);
+        if let Some(cause) = plain_test::record_failure(sim, &folder) {
+            sim.fail_at(sim.now(), cause);
+        }
         result.unwrap_or_else(|failure| resume_unwind(failure));
         obligations::record(sim, definition, &orphans);
     };
@@ -59,7 +65,7 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
         let test = |sim: &mut Sim| experiment(&mut Experiment::new(sim, &definition.title, Role::Plain), definition);
         caught(|| run_standalone(declaration, TestKind::Experiment, &test))
     } else {
-        let test = |sim: &mut Sim| conclude(caught(|| consistency::run(sim, definition, file)), sim);
+        let test = |sim: &mut Sim| conclude(caught(|| unphased::run(sim, definition, file)), sim);
         caught(|| run_standalone(declaration, TestKind::Test, &test))
     };
     Ok(result.is_ok())
@@ -91,10 +97,11 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
 }
 
 /// Applies `--search requests`, which replaces the seeds and the random faults of a file.
-fn apply_search(definition: &mut Definition) {
+pub(super) fn apply_search(definition: &mut Definition) {
     let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
     if is_replaceable && std::env::var("TUMULT_SEARCH").is_ok_and(|kind| kind.trim() == "requests") {
-        (definition.search, definition.seeds, definition.random_faults) = (Some(Search::Requests), None, None);
+        (definition.search, definition.seeds) = (Some(Search::Requests), None);
+        definition.spare.0.extend(definition.random_faults.take().into_iter().flat_map(|random| random.spare.0));
     }
 }
 

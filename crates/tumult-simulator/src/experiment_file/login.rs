@@ -1,14 +1,10 @@
 //! [`Login`]: the way into a ready server, for the requests `sql` and `redis` and for the variables of a test.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::Value;
-use tumult_servers::clients::{Error, MysqlClient, PostgresClient, RedisClient};
+use tumult_servers::clients::{Error, PostgresClient, RedisClient};
 
-use super::definition::Request;
-use super::placeholders::Placeholders;
-use super::request::{Failed, Reason};
 use super::server_url::ClientParts;
 use super::servers::ServerKind;
 
@@ -42,34 +38,6 @@ impl Login {
         Ok(client)
     }
 
-    /// Sends the `sql` or the `redis` of a request over a new connection, and returns the answer.
-    pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Failed> {
-        let timeout = request.timeout.0;
-        let deadline = Instant::now() + timeout;
-        let Some(sql) = &request.sql else {
-            let mut client = self.redis(timeout)?;
-            if !self.database.is_empty() {
-                client.call(["SELECT", &self.database])?;
-            }
-            let words = request.redis.iter().flat_map(|it| &it.0).map(|word| values.data(word, None));
-            let answer = client.call(words.collect::<Result<Vec<_>, _>>()?);
-            return answer.map(text_of).map_err(|error| classify(&error, deadline, || client.call(["PING"]).is_ok()));
-        };
-        let rows = if self.kind == ServerKind::Postgres {
-            let mut client = self.postgres(&self.database, timeout)?;
-            let sql = values.sql(sql, true, |question| client.query(question))?;
-            client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
-        } else {
-            let mut client = MysqlClient::connect(&self.address(), timeout)?;
-            client.query(&format!("USE `{}`", self.database))?;
-            let sql = values.sql(sql, false, |question| client.query(question))?;
-            client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
-        };
-        // A row without any text must not look like no row.
-        let line = |row: &Vec<String>| Some(row.join("|")).filter(|it| !it.trim().is_empty()).unwrap_or("NULL".into());
-        Ok(rows.iter().map(line).collect::<Vec<_>>().join("\n"))
-    }
-
     /// Returns the usual variables that lead to the server at this `port` of the loopback.
     pub(super) fn variables(&self, port: u16, for_clients: &ClientParts) -> Vec<(&'static str, String)> {
         let Self { user, password, database, .. } = self;
@@ -97,20 +65,5 @@ impl Login {
             ServerKind::Nats => vec![("NATS_URL", url("nats"))],
             ServerKind::S3 => super::s3::variables(port),
         }
-    }
-}
-
-/// Tells an error in a query or in its data from an outage, by whether the server `answers` a trivial query.
-fn classify(error: &Error, deadline: Instant, answers: impl FnOnce() -> bool) -> Failed {
-    let is_of_query = matches!(error, Error::Unknown(_)) && Instant::now() < deadline && answers();
-    Failed { reason: if is_of_query { Reason::Query } else { Reason::Other }, text: error.to_string() }
-}
-
-fn text_of(answer: Value) -> String {
-    match answer {
-        Value::Null => String::new(),
-        Value::String(text) => text,
-        Value::Array(items) => items.into_iter().map(text_of).collect::<Vec<_>>().join("\n"),
-        other => other.to_string(),
     }
 }

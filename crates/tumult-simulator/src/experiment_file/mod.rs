@@ -9,8 +9,8 @@
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
 //! | `test_servers`, `server_url` | give the same machines to `test` and `exec` |
 //! | `servers`, `s3`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
-//! | `consistency` | ready workloads, with which a file can run as a test instead |
-//! | `client`, `request`, `tcp`, `login`, `results` | the processes of workloads and probes, their requests, and the answers |
+//! | `consistency`, `test`, `unphased` | ready workloads and an existing test, with which a file can run without phases |
+//! | `client`, `flow`, `request`, `tcp`, `login`, `session`, `results` | the processes of workloads and probes, their requests, and the answers |
 //! | `quoting` | encodes the values that one request captures for the next |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
 //! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
@@ -25,6 +25,7 @@ mod declare;
 mod definition;
 mod encoding;
 mod failure_mode;
+mod flow;
 mod hypothesis;
 mod invariants;
 mod jobs;
@@ -45,14 +46,17 @@ mod s3;
 mod secrets;
 mod server_url;
 pub(crate) mod servers;
+mod session;
 mod settings;
 mod surprises;
 mod syntax;
 mod system;
 mod tcp;
+mod test;
 pub(crate) mod test_servers;
 #[cfg(test)]
 mod tests;
+mod unphased;
 mod values;
 mod verify;
 
@@ -91,14 +95,13 @@ pub(crate) fn check_all<'a>(paths: impl Iterator<Item = &'a Path>) -> Result<(),
 }
 
 /// Returns the path of a file as text, its folder, and its definition after a `change`.
-fn load(path: &Path, change: fn(&mut Definition)) -> Result<(&str, PathBuf, Definition), String> {
+fn load(path: &Path, change: impl FnOnce(&mut Definition)) -> Result<(&str, PathBuf, Definition), String> {
     let shown = path.to_str().ok_or_else(|| format!("the path `{}` is not UTF-8; rename the file", path.display()))?;
     let unreadable = |error| format!("failed to read `{shown}`: {error}; pass the path of an experiment file");
     let bytes = std::fs::read(path).map_err(unreadable)?;
     let absolute = std::path::absolute(path).map_err(unreadable)?;
     let folder = absolute.parent().unwrap_or(&absolute);
-    let definition = read(shown, &bytes, |definition| {
-        change(definition);
+    let definition = read_changed(shown, &bytes, change, |definition| {
         check::search(definition)?;
         real_files::resolve(definition, folder)
     })?;
@@ -111,10 +114,21 @@ fn read(
     bytes: &[u8],
     complete: impl FnOnce(&mut Definition) -> Result<(), Problem>,
 ) -> Result<Definition, String> {
+    read_changed(name, bytes, |_| (), complete)
+}
+
+/// Does the same with a `change` before the checks.
+fn read_changed(
+    name: &str,
+    bytes: &[u8],
+    change: impl FnOnce(&mut Definition),
+    complete: impl FnOnce(&mut Definition) -> Result<(), Problem>,
+) -> Result<Definition, String> {
     let syntax = Syntax::of(name)?;
     let text = encoding::decode(bytes).map_err(|(line, reason)| format!("{name}:{line}: {reason}"))?;
     let document = Document::new(syntax, &text);
     let definition = document.parse().and_then(|mut definition| {
+        change(&mut definition);
         check::check(&definition)?;
         complete(&mut definition)?;
         Ok(definition)

@@ -29,7 +29,7 @@ pub(super) struct RandomFaults {
     /// The number of machines that can be down at once. Default: 1.
     max_down: usize,
     /// Machines that are exempt from all faults except network faults.
-    spare: Names,
+    pub(super) spare: Names,
 }
 
 impl Default for RandomFaults {
@@ -84,11 +84,17 @@ impl RandomFaults {
     /// Returns the profile, which spares the clients, the one-off commands and these `others` too.
     pub(super) fn profile(&self, definition: &Definition, others: &[String]) -> Profile {
         let one_off = definition.machines.iter().filter(|it| it.one_off).flat_map(|it| &it.name.0);
-        let clients = definition.clients().map(|(_, client)| &client.name).chain(one_off).chain(others);
+        let clients = definition
+            .clients()
+            .map(|(_, client)| &client.name)
+            .chain(one_off)
+            .chain(others)
+            .chain(&definition.spare.0);
         let kinds = drawable().filter(|kind| self.kinds.0.contains(&kind.to_string()));
         let profile = kinds.fold(Profile::none(), |profile, kind| profile.weight(kind, 1));
         let profile = profile.every(self.every.0).lasting(self.lasting[0].0, self.lasting[1].0);
         let profile = self.grace.iter().fold(profile, |profile, period| profile.grace(period.0));
+        let profile = definition.tested().into_iter().fold(profile, Profile::spare);
         self.spare.0.iter().chain(clients).fold(profile.budget(Budget::new().max_dead(self.max_down)), Profile::spare)
     }
 

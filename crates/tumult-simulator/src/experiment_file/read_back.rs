@@ -1,4 +1,4 @@
-//! The results of `verify` and `effects`, as invariants. The run waits for them, however long that takes.
+//! The results of `verify`, `effects` and `never_wrong`, as invariants. The run waits for them, however long that takes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
@@ -51,6 +51,14 @@ pub(super) struct ReadBack {
     pub(super) done: usize,
     /// `None` until it has finished.
     pub(super) findings: Option<Vec<Finding>>,
+    /// The first wrong reply.
+    pub(super) wrong: Option<Finding>,
+}
+
+impl ReadBack {
+    fn all(&self) -> impl Iterator<Item = &Finding> {
+        self.wrong.iter().chain(self.findings.iter().flatten())
+    }
 }
 
 /// Defines an invariant for each kind of finding, because shrinking keeps the ID. The tag `data` means a loss in the journal.
@@ -65,6 +73,7 @@ macro_rules! invariants {
 }
 
 invariants! {
+    WRONG_REPLY "a request may fail, but its reply is never wrong" []
     DATA "acknowledged requests can be read back" ["data"]
     LOST "each accepted job takes effect" ["data"]
     DUPLICATED "no job takes effect twice" []
@@ -73,25 +82,26 @@ invariants! {
 }
 
 /// Returns the invariants of a client, the gravest first.
-pub(super) fn invariants(client: &Client) -> &'static [Invariant<Results>] {
-    match client {
+pub(super) fn invariants(client: &Client) -> impl Iterator<Item = Invariant<Results>> + use<> {
+    let of_reads: &[_] = match client {
         Client { verify: Some(_), .. } => &[DATA, LATE],
         Client { effects: Some(_), .. } => &[LOST, DUPLICATED, UNREACHABLE, LATE],
         _ => &[],
-    }
+    };
+    client.judges_replies().then_some(WRONG_REPLY).into_iter().chain(of_reads.iter().copied())
 }
 
 fn verdict(Results { client, read_back, is_over, .. }: &Results, id: &str) -> Verdict {
     if read_back.findings.is_none() && *is_over && ["DATA", "UNREACHABLE"].contains(&id) {
         return violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done);
     }
-    let found = read_back.findings.iter().flatten().find(|it| it.id == id);
+    let found = read_back.all().find(|it| it.id == id);
     found.map_or(Verdict::Holds, |it| violated!("{}", it.text))
 }
 
 /// Returns the requests of a client for the report, if one of them has violated the invariant with this ID.
 pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Results, id: &str) -> Option<Requests> {
-    let findings = read_back.findings.as_ref()?;
+    let findings: Vec<&Finding> = read_back.all().collect();
     let failed = *findings.iter().find(|it| it.id == id)?.requests.first()?;
     let suspects: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.requests).collect();
     let checked: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.checked).collect();
@@ -150,7 +160,12 @@ fn record_equal_answers(client: &Client, sent: &[Sent]) {
 }
 
 /// Records whether the check with this `key` can fail at all, unless the file allows that it cannot.
-pub(super) fn try_unsent_request(results: &Observed<Results>, key: &str, sent: &Sent, finds: impl Fn(&Sent) -> bool) {
+pub(super) fn try_unsent_request(
+    results: &Observed<Results>,
+    key: &str,
+    sent: &Sent,
+    finds: impl FnOnce(&Sent) -> bool,
+) {
     let (name, mut captures) = results.read(|results| (&results.client.name, results.captures.clone()));
     captures.extend(sent.1.iter().map(|it| Capture::new(&it.name, &NEVER_SENT.to_string())));
     let why = format!("`{key}` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");

@@ -1,5 +1,6 @@
 //! Finds the executables and the files that an experiment file names on the real machine.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
@@ -46,12 +47,18 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         if let Some(words) = machine.ready.as_mut().and_then(|ready| ready.command.as_mut()) {
             resolve(&format!("{key}.ready.command"), words)?;
         }
-        for (simulated, real) in &mut machine.files {
-            file(&format!("{key}.files.{simulated}"), real, folder)?;
-        }
+        files(&key, &mut machine.files, folder)?;
         for (key, real) in keyed(&format!("{key}.read_only"), &mut machine.read_only) {
             file(&key, real, folder)?;
         }
+    }
+    if let Some(test) = &mut definition.test {
+        (test.needs, test.directory) = (command("test.command", &mut test.command, folder)?, folder.into());
+        test.needs.omit_below(folder);
+        files("test", &mut test.files, folder)?;
+    }
+    for (key, client) in keyed("workload", &mut definition.workload).chain(keyed("probes", &mut definition.probes)) {
+        files(&key, &mut client.files, folder)?;
     }
     for (key, request) in definition.requests_mut() {
         if let Some(words) = &mut request.command {
@@ -94,6 +101,10 @@ fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
     let found = programs::find(Path::new(name), folder).map_err(|reason| Problem::at(key, reason))?;
     *name = as_text(key, &found)?;
     Ok(())
+}
+
+fn files(key: &str, files: &mut BTreeMap<String, String>, folder: &Path) -> Result<(), Problem> {
+    files.iter_mut().try_for_each(|(simulated, real)| file(&format!("{key}.files.{simulated}"), real, folder))
 }
 
 fn file(key: &str, path: &mut String, folder: &Path) -> Result<(), Problem> {

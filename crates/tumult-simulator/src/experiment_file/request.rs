@@ -18,6 +18,7 @@ use super::definition::Request;
 use super::placeholders::{Capture, Placeholders};
 use super::problem::printable;
 use super::quoting::Place;
+use super::session::Session;
 use super::tcp;
 use crate::programs::Needs;
 
@@ -37,6 +38,8 @@ pub(super) struct Failed {
 pub(super) enum Reason {
     /// The answer lacks `expect`.
     Mismatch,
+    /// The answer is wrong, and its request has `never_wrong`.
+    Wrong,
     /// The answer has this status of HTTP.
     Status(u16),
     /// The command has exited with 1 and printed nothing, as `grep` and `test` do.
@@ -62,28 +65,47 @@ pub(super) struct Answer {
     pub(super) text: String,
     /// The time for which the client has waited in vain for more of it. That is no part of the latency.
     pub(super) silence: Duration,
+    /// Whether it is empty, and nothing but the end of its connection has marked its end.
+    pub(super) may_be_cut_off: bool,
 }
 
 /// Makes the attempts of the request with this number. Returns the value in the answer, or why the last attempt failed.
 pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Result<Answer, Failed> {
+    send_in(&mut Session::default(), request, number, captures)
+}
+
+/// Does the same for one of many reads in a row.
+pub(super) fn send_in(
+    session: &mut Session,
+    request: &Request,
+    number: u64,
+    captures: &[Capture],
+) -> Result<Answer, Failed> {
     let machines = request.machines.0.iter().map(String::as_str);
     let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
     let mut attempts_left = request.attempts();
     loop {
         let deadline = Instant::now() + request.timeout.0;
         let machine = machines.next();
-        let result = attempt(request, Placeholders { machine, number: Some(number), captures }, deadline);
+        let mut result = attempt(session, request, Placeholders { machine, number: Some(number), captures }, deadline);
         if let Err(Failed { reason: Reason::Unsendable, text }) = &result {
             // This is a mistake in the file, which must not count as an outage or as lost data.
             runtime::current().fail(Cause::Setup { message: text.clone() }, None);
         }
         attempts_left -= 1;
+        if let Some(failed) = result.as_mut().err().filter(|it| request.never_wrong && is_wrong(request, it.reason)) {
+            (failed.reason, attempts_left) = (Reason::Wrong, 0);
+        }
         if result.is_ok() || attempts_left == 0 {
             let prefix = machine.map(|machine| format!("{machine}: ")).unwrap_or_default();
             return result.map_err(|it| Failed { text: prefix + &it.text, ..it });
         }
         thread::sleep(deadline.saturating_duration_since(Instant::now()));
     }
+}
+
+fn is_wrong(request: &Request, reason: Reason) -> bool {
+    reason == Reason::Mismatch || matches!(reason, Reason::Status(status) if request.is_wrong_status(status))
 }
 
 /// Checks the texts of a request without sending it. Returns the key that names a host, and this host.
@@ -119,24 +141,35 @@ fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>,
     Ok(Some(Regex::new(&values.encode(expect, Place::Pattern)?).map_err(invalid)?))
 }
 
-fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, Failed> {
+fn attempt(
+    session: &mut Session,
+    request: &Request,
+    values: Placeholders<'_>,
+    deadline: Instant,
+) -> Result<Answer, Failed> {
     let pattern = pattern(request, values)?;
     let whole = |text| Answer { text, ..Answer::default() };
-    let Answer { text, silence, .. } = match (&request.http, &request.tcp, &request.command) {
-        (Some(url), ..) => whole(by_http(request, url, values)?),
+    let Answer { text, silence, may_be_cut_off, .. } = match (&request.http, &request.tcp, &request.command) {
+        (Some(url), ..) => by_http(request, url, values)?,
         (_, Some(address), _) => {
             let sent = values.data(request.send.as_deref().unwrap_or_default(), None)?;
             tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline)?
         }
         (.., Some(command)) => whole(by_command(&values.command(&command.0)?, &request.needs, deadline)?),
-        _ => whole(request.login.get().expect("the check has found the server").ask(request, values)?),
+        _ => whole(session.ask(request, values)?),
     };
-    let mismatch = |it: &Regex| Failed { reason: Reason::Mismatch, text: format!("no `{it}` in {}", quoted(&text)) };
+    let reason = if may_be_cut_off { Reason::Other } else { Reason::Mismatch };
+    let mismatch = |it: &Regex| Failed { reason, text: format!("no `{it}` in {}", quoted(&text)) };
     let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| mismatch(it))).transpose()?;
     let value = groups.as_ref().and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
     let names = pattern.iter().flat_map(Regex::capture_names).flatten();
     let own = names.filter_map(|name| Some(Capture::in_reply(name, &text, groups.as_ref()?.name(name)?.range())));
-    Ok(Answer { text: value.to_owned(), silence, captures: own.chain(values.captures.iter().cloned()).collect() })
+    Ok(Answer {
+        text: value.to_owned(),
+        silence,
+        may_be_cut_off,
+        captures: own.chain(values.captures.iter().cloned()).collect(),
+    })
 }
 
 /// Returns the end of an answer for an error.
@@ -165,7 +198,7 @@ fn http_request(
     let invalid = || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`").into());
     *built.uri_mut() = uri.ok_or_else(invalid)?;
 
-    let method = request.method.as_deref().unwrap_or(if request.send.is_some() { "POST" } else { "GET" });
+    let method = request.method();
     let invalid = |_| ("method", format!("invalid method `{method}`: expected one such as `PUT`").into());
     *built.method_mut() = method.to_ascii_uppercase().parse().map_err(invalid)?;
 
@@ -195,7 +228,7 @@ fn with_advice(error: String) -> String {
     if error.contains("CaUsedAsEndEntity") { error + advice } else { error }
 }
 
-fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, Failed> {
+fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<Answer, Failed> {
     let config = ureq::Agent::config_builder()
         .timeout_global(Some(request.timeout.0))
         .http_status_as_error(false)
@@ -214,7 +247,9 @@ fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<Str
     let (head, body) = response.map_err(|error| with_advice(error.to_string()))?.into_parts();
     let answer = read_all(body.into_reader())?;
     if request.status.map_or(head.status.is_success(), |status| head.status == status) {
-        Ok(answer)
+        let has_end = head.status == 204
+            || ["content-length", "transfer-encoding"].iter().any(|it| head.headers.contains_key(*it));
+        Ok(Answer { may_be_cut_off: answer.is_empty() && !has_end, text: answer, ..Answer::default() })
     } else {
         let status = head.status.as_u16();
         Err(Failed { reason: Reason::Status(status), text: format!("status {status} with {}", quoted(&answer)) })

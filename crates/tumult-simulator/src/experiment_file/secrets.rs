@@ -30,6 +30,10 @@ impl Secrets {
             commands.extend([&machine.command].into_iter().chain(&machine.upgrade).chain(&machine.prepare));
             commands.extend(machine.ready.iter().filter_map(|ready| ready.command.as_ref()));
         }
+        if let Some(test) = &definition.test {
+            commands.push(&test.command);
+            values.extend(test.env.iter().flat_map(|(name, value)| in_variable(name, value)));
+        }
         values.extend(commands.into_iter().flat_map(|words| &words.0).flat_map(|word| in_urls(word)));
         for (_, request) in definition.requests_mut() {
             let literal = request.headers.iter().filter(|(_, value)| !value.contains('{'));

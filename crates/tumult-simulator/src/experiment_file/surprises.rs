@@ -59,7 +59,9 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let (mut lines, mut values) = (vec![], vec![]);
     let skipped = Event::SkippedFault {
         has_other_faults: definition.random_faults.is_some() || definition.search.is_some(),
-        is_expected: definition.allow.iter().any(|entry| entry.0 == Allowed::SkippedFaults),
+        // A test can end before a fault is due. The warning about unused faults remains.
+        is_expected: definition.tested().is_some()
+            || definition.allow.iter().any(|entry| entry.0 == Allowed::SkippedFaults),
     };
     for surprise in sim.surprises() {
         let (event, value) = match &surprise {
@@ -80,12 +82,19 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let can_start = || deaths(sim).iter().all(|death| sim.describe_failed_start(death).is_none());
     if values.contains(&"crashes") && can_start() && definition.machines.iter().any(|it| it.restart == Restart::No) {
         lines.push("if a supervisor restarts it in production, give its machine a `restart`".into());
+        let may_be_test = |death: &Death| {
+            definition.machines.iter().any(|it| it.ready.is_none() && it.name.0.contains(&sim.name(death.process)))
+        };
+        if definition.tested().is_none() && deaths(sim).iter().any(may_be_test) {
+            lines.push("if it is a test that has failed, declare it in the table `test` instead".into());
+        }
     }
     lines
 }
 
 fn deaths(sim: &Sim) -> Vec<Death> {
-    sim.inner().executables.borrow().incidents.deaths.clone()
+    let executables = sim.inner().executables.borrow();
+    executables.incidents.deaths.iter().filter(|death| Some(death.process) != executables.tested).cloned().collect()
 }
 
 /// Begins a violation with the crash of a machine that was still down then. The ID stays, because pins depend on it.

@@ -59,6 +59,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             }
         }
     }
+    definition.spare.0.iter().for_each(|name| sim.spare(sim.process_named(name)));
     all
 }
 

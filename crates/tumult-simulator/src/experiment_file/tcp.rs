@@ -47,7 +47,12 @@ pub(super) fn ask(address: &str, sent: &str, pattern: Option<&Regex>, deadline: 
         }
         last_byte = Instant::now();
     }
-    Ok(Answer { captures: vec![], text: String::from_utf8_lossy(&answer).into_owned(), silence: last_byte.elapsed() })
+    Ok(Answer {
+        captures: vec![],
+        text: String::from_utf8_lossy(&answer).into_owned(),
+        silence: last_byte.elapsed(),
+        may_be_cut_off: answer.is_empty(),
+    })
 }
 
 /// Returns whether an open answer would pass for a whole one.

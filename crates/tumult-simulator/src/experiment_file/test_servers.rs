@@ -1,11 +1,13 @@
-//! [`TestServers`]: the servers of `test` and `exec`, which have the keys of an experiment file.
+//! [`TestServers`]: the servers of `test` and `exec`, which come from an experiment file or have its keys.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 
 use super::definition::Definition;
@@ -14,7 +16,8 @@ use super::problem::Problem;
 use super::secrets::Secrets;
 use super::server_url::{ClientParts, ServerUrl};
 use super::servers::{Server, ServerKind};
-use super::{check, real_files, system};
+use super::{check, launch, load, real_files, system, unphased};
+use crate::retries;
 
 /// The latency and the jitter between a test and its servers, roughly those of a container on the same machine.
 const LATENCY: Duration = Duration::from_micros(50);
@@ -37,22 +40,28 @@ pub(crate) struct Wanted {
     servers: Vec<Table>,
     machines: Vec<Value>,
     manifest: Option<PathBuf>,
+    /// The experiment file that takes the place of all these servers and machines.
+    pub(crate) deployment: Option<PathBuf>,
 }
 
 /// The checked servers and machines.
 #[derive(Debug)]
 pub(crate) struct TestServers {
-    definition: Definition,
+    definition: &'static Definition,
     /// The place of their settings, for errors.
-    origin: String,
+    origin: &'static str,
+    is_deployment: bool,
     /// The variables that lead to them.
-    pub(crate) variables: Vec<(String, String)>,
+    pub(crate) variables: BTreeMap<String, String>,
     pub(crate) secrets: Secrets,
 }
 
 impl TestServers {
     /// Checks the settings, and finds their real files. A fault can also name the `tested` machine.
     pub(crate) fn new(wanted: &Wanted, tested: &'static str) -> Result<Self, String> {
+        if let Some(file) = &wanted.deployment {
+            return Self::of_deployment(file, wanted, tested);
+        }
         if let ([fault, ..], [], [], []) = (&*wanted.faults, &*wanted.options, &*wanted.servers, &*wanted.machines) {
             return Err(format!("the server fault `{fault}` has no server; add one with `--server`"));
         }
@@ -66,24 +75,19 @@ impl TestServers {
             "servers": tables,
             "machines": wanted.machines,
             "faults": wanted.faults,
-            "phases": { "during": "24h" },
         });
         let invalid = |problem: Problem| format!("{origin}: {problem}");
         let mut definition: Definition = serde_path_to_error::deserialize(keys)
             .map_err(|error| invalid(Problem::at(error.path().to_string(), error.inner().to_string())))?;
-        definition.tested = Some(tested);
-        let mut variables = std::collections::BTreeMap::new();
-        // The first server that has a variable sets it.
-        for (server, for_clients) in definition.servers.iter_mut().zip(&url_parts).rev() {
-            let port = server.port.map_or(server.kind.port(), u16::from);
-            server.port = NonZeroU16::new(port);
+        definition.outer_test = Some(tested);
+        for (server, for_clients) in definition.servers.iter_mut().zip(&url_parts) {
+            server.port = NonZeroU16::new(local_port(server));
             if server.migrate.is_some() && for_clients.affects_migrations() {
                 let over_tcp = ClientParts { has_numeric_host: true, ..for_clients.clone() };
                 server.migrate_env = server.login().variables(server.kind.port(), &over_tcp);
             }
-            let own = server.login().variables(port, for_clients);
-            variables.extend(own.into_iter().map(|(name, value)| (name.to_owned(), value)));
         }
+        let variables = variables(&definition, &url_parts);
         for machine in &mut definition.machines {
             machine.env = variables.clone().into_iter().chain(std::mem::take(&mut machine.env)).collect();
         }
@@ -92,41 +96,104 @@ impl TestServers {
         }
         let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
-        Ok(Self {
-            secrets: Secrets::of(&mut definition),
-            definition,
-            origin,
-            variables: variables.into_iter().collect(),
-        })
+        Ok(Self { variables, ..Self::of(definition, origin) })
     }
 
-    /// Returns the way into a machine, if it is the first one of a preset.
-    pub(crate) fn login(&self, machine: &str) -> Option<Login> {
-        self.definition.servers.iter().map(Server::login).find(|login| login.host == machine)
+    /// Reads an experiment file, whose clients and searches the test replaces.
+    fn of_deployment(file: &Path, wanted: &Wanted, tested: &'static str) -> Result<Self, String> {
+        if !wanted.options.is_empty() || !wanted.settings.is_empty() {
+            let file = file.display();
+            return Err(format!(
+                "the servers come from {file}; change them there, and remove `--server` and `--server-set`"
+            ));
+        }
+        let (shown, _, mut definition) = load(file, |it: &mut Definition| {
+            (it.workload, it.probes, it.hypotheses, it.consistency, it.test) = Default::default();
+            (it.crash_states, it.crash_first_start, it.outer_test) = (None, None, Some(tested));
+            launch::apply_search(it);
+        })?;
+        for fault in &wanted.faults {
+            check::fault("", fault, &definition)
+                .map_err(|problem| format!("invalid server fault `{fault}`: {problem}"))?;
+            definition.faults.push(fault.clone());
+        }
+        Ok(Self { is_deployment: true, ..Self::of(definition, shown.to_owned()) })
     }
 
-    /// Returns whether a machine belongs to a preset.
-    pub(crate) fn is_server(&self, machine: &str) -> bool {
-        self.definition.servers.iter().flat_map(Server::machine_names).any(|name| name == machine)
+    /// Invariants need a static definition, and this process has only one.
+    fn of(mut definition: Definition, origin: String) -> Self {
+        let (secrets, variables) = (Secrets::of(&mut definition), variables(&definition, &[]));
+        Self {
+            definition: Box::leak(Box::new(definition)),
+            origin: origin.leak(),
+            is_deployment: false,
+            variables,
+            secrets,
+        }
     }
 
     /// Adds them to a simulation, before the test.
     pub(crate) fn declare(&self, sim: &mut Sim) {
-        system::declare(sim, &self.definition, &self.origin);
-        for machine in &self.definition.machines {
-            if let Some(port) = machine.ready.as_ref().and_then(|ready| ready.port) {
-                system::publish(sim, port, (sim.process_named(&machine.name.0[0]), port));
-            }
+        system::declare(sim, self.definition, self.origin);
+        serve_test(sim, self.definition);
+        if !self.is_deployment {
+            sim.links().constant_latency(LATENCY).jitter(LATENCY);
         }
-        sim.links().constant_latency(LATENCY).jitter(LATENCY);
     }
 
-    /// Adds their faults, after the test.
-    pub(crate) fn declare_faults(&self, sim: &mut Sim) {
-        for fault in system::planned_faults(sim, &self.definition) {
-            sim.fault(fault);
+    /// Completes the declarations, after the test.
+    pub(crate) fn declare_checks_and_faults(&self, sim: &mut Sim) {
+        unphased::declare_checks_and_faults(sim, self.definition, self.origin, vec![]);
+    }
+
+    /// Makes the last checks of a deployment, after the test has ended.
+    pub(crate) fn finish(&self, sim: &mut Sim) {
+        unphased::finish(sim, self.definition, self.origin);
+    }
+}
+
+/// The presets among the machines of a test.
+#[derive(Clone, Copy)]
+pub(crate) struct Presets(&'static [Server]);
+
+impl Presets {
+    /// Returns the way into a machine, if it is the first one of a preset.
+    pub(crate) fn login(self, machine: &str) -> Option<Login> {
+        self.0.iter().map(Server::login).find(|login| login.host == machine)
+    }
+
+    /// Returns whether a machine belongs to a preset.
+    pub(crate) fn is_server(self, machine: &str) -> bool {
+        self.0.iter().flat_map(Server::machine_names).any(|name| name == machine)
+    }
+}
+
+/// Lets a test reach the declared machines on its loopback, and lets a search read the data of the presets.
+pub(super) fn serve_test(sim: &mut Sim, definition: &'static Definition) {
+    for server in &definition.servers {
+        system::publish(sim, local_port(server), (sim.process_named(&server.machine_names()[0]), server.kind.port()));
+    }
+    for machine in &definition.machines {
+        if let Some(port) = machine.ready.as_ref().and_then(|ready| ready.port) {
+            system::publish(sim, port, (sim.process_named(&machine.name.0[0]), port));
         }
     }
+    let presets = Presets(&definition.servers);
+    sim.inspect_with(Box::new(move |sim, inspection, connections| {
+        retries::inspect(sim, presets, inspection, &connections)
+    }));
+}
+
+/// Returns the variables that lead to the presets, whose URLs may have these parts. The first one with a variable sets it.
+pub(super) fn variables(definition: &Definition, url_parts: &[ClientParts]) -> BTreeMap<String, String> {
+    let of_server = |(n, server): (usize, &Server)| {
+        server.login().variables(local_port(server), &url_parts.get(n).cloned().unwrap_or_default())
+    };
+    definition.servers.iter().enumerate().rev().flat_map(of_server).map(|(name, value)| (name.into(), value)).collect()
+}
+
+fn local_port(server: &Server) -> u16 {
+    server.port.map_or(server.kind.port(), u16::from)
 }
 
 impl Wanted {

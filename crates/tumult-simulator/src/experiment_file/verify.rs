@@ -8,8 +8,9 @@ use tumult_sim::experiments::{Phase, Phases};
 
 use super::definition::{Client, Request};
 use super::read_back::{self, DATA, Finding, LATE, STEPS, Sent};
-use super::request::send;
+use super::request::send_in;
 use super::results::Results;
+use super::session::Session;
 
 /// The further wait that tells a late request from a lost one.
 const LAST_CHANCE: Duration = Duration::from_secs(30);
@@ -36,8 +37,11 @@ pub(super) fn run(verify: &Request, results: &Observed<Results>, phases: &Phases
 fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<Vec<Finding>, Finding> {
     let due = read_back::acknowledged(results, post / STEPS).map_err(|why| Finding::new(DATA, why, &[]))?;
     let mut late = vec![];
-    let Client { name, settle, .. } = results.read(|results| results.client);
-    let ask = |(number, captures): &Sent| send(verify, *number, captures).map(drop).map_err(|failed| failed.text);
+    let Client { name, settle, request, .. } = results.read(|results| results.client);
+    let mut session = Session::default();
+    let mut ask = |(number, captures): &Sent| {
+        send_in(&mut session, verify, *number, captures).map(drop).map_err(|failed| failed.text)
+    };
     for (n, sent @ (number, _)) in due.iter().enumerate() {
         let begun = Instant::now();
         if let Err(error) = repeat(|| ask(sent), post) {
@@ -65,12 +69,15 @@ fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> 
             results.update(|results| results.read_back.done += 1);
         }
     }
-    read_back::try_unsent_request(results, "verify", &due[0], |unsent| ask(unsent).is_ok());
+    // An unsent request looks like a deletion. So does a mistyped URL, which no step has.
+    if !verify.expects_absence() || request.0.iter().all(|step| step.http.is_some() && step.http != verify.http) {
+        read_back::try_unsent_request(results, "verify", &due[0], |unsent| ask(unsent).is_ok());
+    }
     Ok(late)
 }
 
 /// Calls `ask` until it succeeds, for half of `post`.
-fn repeat(ask: impl Fn() -> Result<(), String>, post: Duration) -> Result<(), String> {
+fn repeat(mut ask: impl FnMut() -> Result<(), String>, post: Duration) -> Result<(), String> {
     let begun = Instant::now();
     loop {
         match ask() {

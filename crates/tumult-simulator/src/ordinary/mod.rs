@@ -1,6 +1,6 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
-//! `request` is the input, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
+//! `series` reads each `request`, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
 //! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation. `crash`
 //! searches the crash points of a program instead of its seeds, and `changes` watches its check.
 //!
@@ -12,6 +12,7 @@ mod crash;
 mod native;
 mod nested;
 mod request;
+mod series;
 mod simulation;
 mod tools;
 mod variations;
@@ -24,7 +25,7 @@ use std::time::Duration;
 use tumult_base::Variation;
 use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, headline};
+use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, Workers, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
 use tumult_runner::text::visible;
@@ -35,6 +36,7 @@ use crate::Ended;
 use crate::experiment_file::test_servers::option_for;
 use native::Native;
 use request::Request;
+pub(crate) use series::run;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
 const NATIVE_LIMIT: Duration = Duration::from_secs(300);
@@ -52,25 +54,18 @@ struct Judged {
     found: Option<Found>,
 }
 
-/// Runs the test of a request. The report of a failure goes to standard error.
-///
-/// # Errors
-/// Returns the message for an invalid request, and for a test that could not start.
-pub(crate) fn run(request: &str) -> Result<Ended, String> {
-    tumult_interpose::simulate_only_executables();
-    let request = Request::parse(request)?.resolved()?;
-    let machine = simulation::machine(&request)?;
-    if let Some(search) = &request.crash {
-        return crash::search(search, &request, &machine.ordinary).map(|it| it.map_or(Ended::Incomplete, Ended::from));
-    }
-    let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
+/// Runs the test of a request.
+fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &Workers) -> Result<Ended, String> {
+    let test = |sim: &mut Sim| simulation::run(sim, request, machine);
     let settings = Settings {
-        vary: &|seed| variations::draw(seed, &request),
+        vary: &|seed| variations::draw(seed, request),
         is_final: &|census| {
             census.failures().find_map(why_not_started).is_some() || request.may_instrument && computes_too_long(census)
         },
         shows_output: request.shows_output,
-        check_retries: crate::retries::check,
+        excuses_timeouts: request.servers.is_some() && !request.denies_slow_threads,
+        workers,
+        selected_test: request.shares_servers.then_some(&request.json),
     };
     // The library reports invalid pinned runs by a panic.
     let take = || Census::take(request.declaration(), &test, settings);
@@ -78,8 +73,10 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     if let Some(message) = census.failures().find_map(why_not_started) {
         return Err(message.to_owned());
     }
-    if nested::is_simulation(&census, &request) {
-        return run_as_usual(census, &request).map(Ended::from);
+    if nested::is_simulation(&census, request) {
+        // A native run ends all descendants of this process.
+        workers.dismiss();
+        return run_as_usual(census, request).map(Ended::from);
     }
     if request.may_instrument && !request.is_group() && computes_too_long(&census) {
         census.discard();
@@ -88,23 +85,26 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     if let Some(variable) = census.other_search() {
         return Err(crate::other_search(variable, if request.is_test { "a plain test" } else { "`exec`" }));
     }
-    if census.wants_requests() && request.servers.is_none() {
-        return Err("a request search injects faults into requests to a test's servers; add `--server`".into());
+    if census.wants_requests() && request.servers.is_none() && !request.is_test {
+        return Err(
+            "a request search injects faults into requests to a test's servers; add `--server` or `--deployment`"
+                .into(),
+        );
     }
     if let Some(finding) = census.search_requests() {
         let examined = census.examine();
         let judged = with_report(&census, finding, examined);
-        return finish(census, &request, judged, request.ledger(), false).map(Ended::from);
+        return finish(census, request, judged, request.ledger(), false).map(Ended::from);
     }
-    let has_seeds = !census.is_repetition();
-    let mut judged = classified(&mut census, &request)?;
+    let (has_seeds, has_used_server) = (!census.is_repetition(), census.has_used_server());
+    let mut judged = classified(&mut census, request)?;
     // Each further run up to the time limit takes seconds.
     let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
     if matches!(judged.finding, Finding::Differs | Finding::Failing) && census.tally().overran == 0 {
         let seen = if hangs { Observation::default() } else { census.observe_failure() };
         let missing =
-            if may_differ && request.is_test && !hangs { missing_parts(&census, &seen, &machine) } else { vec![] };
+            if may_differ && request.is_test && !hangs { missing_parts(&census, &seen, machine) } else { vec![] };
         // The test may expect that its computation takes time.
         if missing.is_empty()
             && seen.unserved_ports.iter().all(|port| option_for(*port).is_none())
@@ -120,13 +120,14 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
         }
     }
     if judged.finding == Finding::Failing && !hangs && census.tally().overran == 0 {
-        name_needed_tests(&census, &request, &mut judged);
+        name_needed_tests(&census, request, &mut judged);
     }
     let mut ledger = request.ledger();
-    if judged.finding == Finding::Passed && !request.is_group() {
-        record_withheld_variables(&mut ledger, &census, &machine);
+    // A test that has used its server has not skipped its work.
+    if judged.finding == Finding::Passed && !request.is_group() && !has_used_server {
+        record_withheld_variables(&mut ledger, &census, machine);
     }
-    finish(census, &request, judged, ledger, has_seeds).map(Ended::from)
+    finish(census, request, judged, ledger, has_seeds).map(Ended::from)
 }
 
 /// Adds the earlier tests to the verdict, if the test passes only after some of them.

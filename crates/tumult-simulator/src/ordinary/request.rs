@@ -22,6 +22,11 @@ const SEEDS_WITH_BUDGET: u64 = 1_000_000;
 pub(super) struct Request {
     /// The version of cargo-tumult.
     version: String,
+    #[serde(skip)]
+    pub(super) json: String,
+    /// Whether further requests with the same machines can follow.
+    #[serde(default)]
+    pub(super) shares_servers: bool,
     pub(super) package: String,
     /// The name in results and tokens, from which the seeds follow.
     name: String,
@@ -56,6 +61,9 @@ pub(super) struct Request {
     /// The same for a test that fails only with slow threads.
     #[serde(default)]
     pub(super) denies_slow_threads: bool,
+    /// The same for a test that fails with a fault of the search.
+    #[serde(default)]
+    pub(super) must_pass: bool,
     /// The problems that the user expects.
     #[serde(default)]
     allowed: Vec<Allowance>,
@@ -98,8 +106,12 @@ impl Request {
         !self.group.is_empty()
     }
 
-    pub(super) const fn machine_name(&self) -> &'static str {
-        if self.is_test { "test" } else { "program" }
+    pub(super) fn has_deployment(&self) -> bool {
+        self.servers.as_ref().is_some_and(|wanted| wanted.deployment.is_some())
+    }
+
+    pub(super) fn machine_name(&self) -> &'static str {
+        if self.is_test || self.has_deployment() { "test" } else { "program" }
     }
 
     /// Returns whether the program is a test of the standard harness, which alone gets this argument.
@@ -121,7 +133,7 @@ impl Request {
         const FIX: &str = "install the same version of cargo-tumult and tumult-simulator";
         let request: Self = serde_json::from_str(json).map_err(|error| format!("invalid request: {error}; {FIX}"))?;
         match (&request.version, env!("CARGO_PKG_VERSION")) {
-            (theirs, ours) if theirs == ours => Ok(request),
+            (theirs, ours) if theirs == ours => Ok(Self { json: json.to_owned(), ..request }),
             (theirs, ours) => Err(format!("cargo-tumult {theirs} cannot use tumult-simulator {ours}; {FIX}")),
         }
     }
@@ -131,10 +143,8 @@ impl Request {
         if !self.is_test {
             self.program = programs::find(&self.program, &self.directory)?;
             self.needs = Needs::of(&self.program, &self.directory);
-            // The machine has these folders already, and the user's `--env PATH` has priority.
-            self.needs
-                .readable
-                .retain(|path| !self.folders.iter().chain([&self.directory]).any(|it| path.starts_with(it)));
+            self.folders.iter().chain([&self.directory]).for_each(|folder| self.needs.omit_below(folder));
+            // The user's `--env PATH` has priority.
             self.needs.path.take_if(|_| self.variables.iter().any(|(name, _)| name == "PATH"));
         }
         Ok(self)

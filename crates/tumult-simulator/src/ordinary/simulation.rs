@@ -15,13 +15,10 @@ use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
 use crate::experiment_file::test_servers::{TestServers, option_for};
-use crate::retries;
+use crate::plain_test;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 
-/// The lines with which std and the test harness continue after the message of a panic.
-const AFTER_MESSAGE: [&str; 6] =
-    ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
 /// The last line of a harness that has not found the test. It exits with 0.
 const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measured;";
 
@@ -38,6 +35,15 @@ pub(super) struct Machine {
     pub(super) withheld: Vec<(String, String)>,
 }
 
+impl Machine {
+    /// Masks the secrets of the machine and of a request, as far as the name of its test allows.
+    pub(super) fn hide_secrets(&self, request: &Request) {
+        let mut secrets = self.servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
+        secrets.values.extend_from_slice(&request.secrets);
+        secrets.hide(request.declaration());
+    }
+}
+
 /// Returns the machine of the request.
 pub(super) fn machine(request: &Request) -> Result<Machine, String> {
     let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
@@ -46,9 +52,6 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
         cargo.map(|(_, path)| Tools::beside(path.as_ref(), &request.directory, scans.as_deref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
     let servers = request.servers.as_ref().map(|it| TestServers::new(it, request.machine_name())).transpose()?;
-    let mut secrets = servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
-    secrets.values.extend_from_slice(&request.secrets);
-    secrets.hide(request.declaration());
     let addresses = servers.iter().flat_map(|it| it.variables.clone());
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };
@@ -71,9 +74,13 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
     })
 }
 
-/// Declares the program with the variations of this run.
-fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
-    machine.servers.iter().for_each(|servers| servers.declare(sim));
+/// Returns the request of a run, if several share their servers.
+fn selected(sim: &Sim) -> Option<Request> {
+    sim.selected_test().map(|json| Request::parse(json).expect("the search has parsed it"))
+}
+
+/// Returns the command of a request with the variations of this run, and tells the run about its tests.
+fn select(sim: &Sim, request: &Request, machine: &Machine) -> process::Command {
     let chosen = sim.variations();
     let mut command = if request.must_fail {
         process::command("/bin/sh").args(["-c", r#"! "$0""#]).arg(&request.program)
@@ -92,12 +99,23 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     sim.inner().executables.borrow_mut().harness = Harness { tests: names, is_present };
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
+    sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();
     command = machine.readable.iter().fold(command, process::Command::read_only);
-    let process = sim.client(request.machine_name(), request.user.iter().fold(command, process::Command::user));
-    machine.servers.iter().for_each(|servers| servers.declare_faults(sim));
+    request.user.iter().fold(command, process::Command::user)
+}
+
+/// Declares the servers and the program.
+fn declare(sim: &mut Sim, request: &Request, machine: &'static Machine) -> Process {
+    machine.servers.iter().for_each(|servers| servers.declare(sim));
+    let process = sim.client(request.machine_name(), select(sim, request, machine));
+    sim.select_test_with(Box::new(move |sim| {
+        let request = selected(sim).expect("only such runs share their servers");
+        sim.replace_client(process, select(sim, &request, machine));
+    }));
+    machine.servers.iter().for_each(|servers| servers.declare_checks_and_faults(sim));
     set_up(sim, process, request, &machine.ordinary);
     sim.apply_variations(process);
-    sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();
+    plain_test::note_runner(sim, &request.program, &request.arguments);
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);
@@ -107,29 +125,36 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
 
 /// Gives a process the machine of a request.
 pub(super) fn set_up(sim: &mut Sim, process: Process, request: &Request, machine: &OrdinaryMachine) {
-    sim.realism(tumult_sim::Realism::Typical);
+    if !request.has_deployment() {
+        sim.realism(tumult_sim::Realism::Typical);
+    }
     request.clock_read.inspect(|cost| sim.clock(process, tumult_sim::time::ClockConfig::default().read(*cost)));
     sim.ordinary_machine(process, machine);
 }
 
-/// Runs the program with the seed of `sim`.
-pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
-    let process = declare(sim, request, machine);
-    match request.timeout {
-        Some(limit) => sim.run_within(limit),
-        None => sim.run_while_progressing(),
+/// Runs the program with the seed of `sim`. The `first` request of this process applies unless the run has its own.
+pub(super) fn run(sim: &mut Sim, first: &Request, machine: &'static Machine) {
+    let process = declare(sim, selected(sim).as_ref().unwrap_or(first), machine);
+    sim.start();
+    // After a snapshot, this may be the run of another test.
+    let own = selected(sim);
+    let request = own.as_ref().unwrap_or(first);
+    sim.await_test(request.timeout);
+    let failure_of_test = plain_test::record_failure(sim, &request.directory);
+    // The checks of a deployment and of a request search need the allowances before the verdict does.
+    if request.has_deployment() || sim.fault_outcomes().iter().any(|it| it.fault.is_searched()) {
+        sim.inner().with_ledger(|ledger| ledger.add(request.ledger().only_allowances()));
     }
-    if machine.servers.as_ref().is_some_and(|servers| retries::inspect(sim, servers)) {
-        return;
+    match machine.servers.as_ref().filter(|_| request.has_deployment()) {
+        Some(deployment) => deployment.finish(sim),
+        None => drop(sim.try_run()),
     }
-    let cause = match sim.try_run() {
-        // Each failing test exits with the same code. Its panic tells one failure from another, which shrinking must know.
-        Err(Failure { cause: Cause::Ended { .. }, .. }) => fatal_panic(sim),
-        Err(failure @ Failure { cause: Cause::NotReady { .. }, .. }) => {
+    let cause = match sim.inner().failure() {
+        Some(failure @ Failure { cause: Cause::NotReady { .. }, .. }) => {
             Some(Cause::Setup { message: failure.to_string() })
         }
-        Ok(_) if request.is_test && !request.arguments.is_empty() && !request.is_group() => missing_test(sim, process),
-        _ => None,
+        None if request.is_test && !request.arguments.is_empty() && !request.is_group() => missing_test(sim, process),
+        _ => failure_of_test,
     };
     // The tests of verdicts crash the simulator with this.
     if cfg!(debug_assertions) && sim.inner().executables.borrow().last_line(process) == Some("TUMULT_TEST_CRASH") {
@@ -140,10 +165,6 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
         sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Harness, "", &why));
     }
     sim.inner().with_ledger(|ledger| record_contacts(ledger, sim, request));
-    // The checks of a request search need the allowances before the verdict does.
-    if sim.fault_outcomes().iter().any(|it| it.fault.is_searched()) {
-        sim.inner().with_ledger(|ledger| ledger.add(request.ledger().only_allowances()));
-    }
     if let Some(cause) = cause {
         sim.fail_at(sim.now(), cause);
     }
@@ -186,23 +207,4 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
 fn missing_test(sim: &Sim, process: Process) -> Option<Cause> {
     let is_missing = sim.inner().executables.borrow().last_line(process)?.starts_with(NO_TEST);
     is_missing.then(|| Cause::Undecided { what: "the harness lists this test, but has not run it".into() })
-}
-
-fn fatal_panic(sim: &Sim) -> Option<Cause> {
-    let mut executables = sim.inner().executables.borrow_mut();
-    let (site, lines) = executables.fatal_panic()?;
-    let message: Vec<&str> = lines
-        .take_while(|line| !line.ends_with("--- FAILED") && !AFTER_MESSAGE.iter().any(|it| line.starts_with(it)))
-        .collect();
-    let cause = Cause::Panic { message: message.join("\n"), site: site.to_owned() };
-    executables.trim_fatal_panic(|line| !is_of_harness(line));
-    Some(cause)
-}
-
-fn is_of_harness(line: &str) -> bool {
-    let count = line.strip_prefix("running ").and_then(|rest| rest.trim_end_matches('s').strip_suffix(" test"));
-    count.is_some()
-        || line == "failures:"
-        || ["--- FAILED", " stdout ----"].iter().any(|end| line.ends_with(end))
-        || line.chars().all(|c| ".F /".contains(c) || c.is_ascii_digit()) && line.starts_with('.')
 }

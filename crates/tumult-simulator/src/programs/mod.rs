@@ -54,6 +54,11 @@ impl Needs {
         Self { readable, path: folder.map(|folder| format!("{}:{}", folder.display(), STANDARD.join(":"))) }
     }
 
+    /// Leaves out the paths in a folder that the machine has already.
+    pub(crate) fn omit_below(&mut self, folder: &Path) {
+        self.readable.retain(|path| !path.starts_with(folder));
+    }
+
     /// Gives a command these needs. A later `PATH` replaces this one.
     pub(crate) fn apply(&self, command: Command) -> Command {
         self.readable.iter().fold(command, Command::read_only).envs(self.path.iter().map(|path| ("PATH", path)))

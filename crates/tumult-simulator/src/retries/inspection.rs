@@ -12,7 +12,7 @@ use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::{Sim, process};
 
 use super::dump::{self, Data};
-use crate::experiment_file::test_servers::TestServers;
+use crate::experiment_file::test_servers::Presets;
 
 /// The time that a server gets beyond that of its original reply, because the repeated run draws other latencies.
 const MARGIN: Duration = Duration::from_millis(50);
@@ -58,13 +58,17 @@ fn dump_of(listing: &Listing) -> Dump {
     serde_json::from_str(json).expect("the format is our own")
 }
 
-/// Makes the inspection before which a run has paused. Returns `false` if it has none.
-pub(crate) fn inspect(sim: &mut Sim, servers: &TestServers) -> bool {
-    let Some((inspection, connections)) = sim.begin_inspection() else { return false };
+/// Makes the inspection before which a run has paused, and returns its result.
+pub(crate) fn inspect(
+    sim: &mut Sim,
+    servers: Presets,
+    inspection: Inspection,
+    connections: &BTreeSet<(u32, StreamId)>,
+) -> String {
     sim.time_limit(inspection.read_at.since_start() + 2 * dump::TIMEOUT);
     let result = Arc::new(OnceLock::<Dump>::new());
     if let Some(login) = servers.login(&sim.name(ProcessId(inspection.server))).filter(dump::is_supported) {
-        isolate(sim, servers, inspection, &connections);
+        isolate(sim, servers, inspection, connections);
         let shared = Arc::clone(&result);
         let read =
             move || _ = shared.set(dump::of(&login).map_err(|error| format!("reading the data failed: {error}")));
@@ -72,12 +76,11 @@ pub(crate) fn inspect(sim: &mut Sim, servers: &TestServers) -> bool {
         sim.run_until(|| result.get().is_some());
     }
     let dump = result.get_or_init(|| Err("only the data of PostgreSQL, MariaDB and Redis can be compared".into()));
-    sim.end_inspection(serde_json::to_string(dump).expect("rows are serializable"));
-    true
+    serde_json::to_string(dump).expect("rows are serializable")
 }
 
 /// Lets the server work on one connection. It loses the others, and with them their locks and their waiting consumers.
-fn isolate(sim: &mut Sim, servers: &TestServers, inspection: Inspection, connections: &BTreeSet<(u32, StreamId)>) {
+fn isolate(sim: &mut Sim, servers: Presets, inspection: Inspection, connections: &BTreeSet<(u32, StreamId)>) {
     let Inspection { connection: own, len, read_at, .. } = inspection;
     let run = std::rc::Rc::clone(sim.inner());
     let abandon = |connection: StreamId| {

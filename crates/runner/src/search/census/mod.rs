@@ -5,11 +5,12 @@ mod ending;
 #[cfg(feature = "executables")]
 mod runs;
 
-pub use super::exhaust::{CheckRetries, Control, DisturbedRun, Retry};
+pub use super::exhaust::{CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTest, Retry, Seen};
 pub use ending::Ending;
 #[cfg(feature = "executables")]
-pub use runs::{Census, Observation, Settings};
+pub use runs::{Census, Observation, Settings, Workers};
 pub use tumult_base::judge::plain::{Finding, Tally, Verdict};
+pub use tumult_runtime::runtime::plain_test::FailureKind;
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
 
@@ -17,6 +18,9 @@ pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
 pub const CRATE: &str = "ordinary-test";
 /// The folder among the artifacts in which the runs of one command share the results of searches in code.
 pub const SCANS: &str = ".scans";
+
+/// The simulator prints this and the exit code of a test, if it can run another one. It escapes all other control characters.
+pub const AWAITS_REQUEST: &str = "\u{4}exit ";
 
 /// Describes a failure in one line. Many assertions have the same first line, so the place of a panic comes before it.
 pub fn headline(failure: &Failure) -> String {

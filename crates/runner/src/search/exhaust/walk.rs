@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::time::Instant;
 
 use super::progress::Progress;
-use super::{End, declared_faults, plain};
+use super::{End, Seen, declared_faults, plain};
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
@@ -39,6 +39,7 @@ pub(super) struct Walk<'a> {
     /// The run without a fault has the number 0, and the others follow in the order of the `trials`.
     pub(super) digests: Vec<(u64, RunDigest)>,
     trials: Vec<Trial>,
+    seen: Vec<Seen>,
     /// Number of points whose faults were all tried, and of all points.
     pub(super) done: usize,
     total: usize,
@@ -65,7 +66,7 @@ impl<'a> Walk<'a> {
         let identity = format!("{} {seed} {schedule} {models:?} {:?}", search.subject.id, search.bounds);
         let progress = Progress::new(search.folder.as_deref(), &identity, &first, unit, begun);
         let digests = vec![(0, search.digest(0, config, first))];
-        Self { search, runner, progress, digests, trials: vec![], done: 0, total: 0, can_resume: false }
+        Self { search, runner, progress, digests, trials: vec![], seen: vec![], done: 0, total: 0, can_resume: false }
     }
 
     /// Tries as many faults at each point as its entry of `counts` says, unless the first run has failed. A further round has
@@ -85,6 +86,7 @@ impl<'a> Walk<'a> {
         if can_resume {
             self.done = self.done.max(self.progress.resume(faults, counts.len()));
         }
+        self.search.state.plan(counts[self.done..].iter().sum());
         let (resumed, unlimited, mut has_failed) = (self.done, self.runner.without_deadline(), false);
         let mut limited = Runner { deadline: self.runner.deadline, ..self.runner.without_deadline() };
         let batch = if limited.stops_at_failure { BATCH } else { BATCH_PER_JOB.saturating_mul(limited.jobs) };
@@ -109,7 +111,10 @@ impl<'a> Walk<'a> {
             // A run may have begun after the first one that the time budget has left out.
             let complete = before + (before as u64..).zip(&made).take_while(|(n, (number, _))| n == number).count();
             for (number, (result, digest)) in made {
-                followed.push((self.trials[number as usize - 1], result));
+                let trial = self.trials[number as usize - 1];
+                followed.push((trial, result));
+                let failure = digest.test_failure.as_deref().cloned();
+                self.seen.extend(failure.map(|failure| Seen::of(failure, &self.search.subject, &config_of(trial))));
                 self.digests.push((number, digest));
             }
             self.done = self.trials.get(complete - 1).map_or(point + 1, |(unfinished, _)| *unfinished);
@@ -138,10 +143,11 @@ impl<'a> Walk<'a> {
 
     /// Reports the first failure with the `note`, or else prints the note of a search that has passed.
     pub(super) fn conclude(self, end: End, note: &str, begun: Instant) -> Found {
-        let Self { search, runner, progress, digests, done, total, can_resume, .. } = self;
+        let Self { search, runner, progress, digests, seen, done, total, can_resume, .. } = self;
         let mut one = Search { cases: Cases::Given(vec![search.only_case().0]), ..search.clone() };
         one.warnings.extend((end == End::Failed).then(|| note.to_owned()));
         let mut found = one.conclude(runner, &digests, None, begun.elapsed());
+        found.seen = Seen::grouped(seen);
         // A run that passed may turn out to be nondeterministic. Then nothing is known.
         if found.failure().is_some() {
             return found;
@@ -151,7 +157,7 @@ impl<'a> Walk<'a> {
                 (progress.unit, if can_resume { "run the test again to continue" } else { "allow more time" });
             format!("the time budget ended the search after {done} of {total} {unit}; {fix}")
         });
-        if runner.comparison.is_none() && search.in_harness && end == End::Passed && total > 0 {
+        if !search.subject.is_ordinary() && search.in_harness && end == End::Passed && total > 0 {
             // The harness would hide captured output of passing tests.
             _ = std::io::stderr().write_all(format!("note: {}: {note}\n", search.subject.path).as_bytes());
         }

@@ -1,18 +1,18 @@
 //! Isolated runs that continue from a snapshot or take one, and the checks that this changes nothing.
 
 use super::Isolator;
-use crate::search::snapshots::Snapshots;
 use crate::search::starts::seed_of_run;
 use crate::search::worker::RunRequest;
 use tumult_base::{Bytes, Seed};
 use tumult_interpose::fork::Slots;
-use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
+use tumult_runtime::runtime::snapshots::{Position, Wanted};
+use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 impl Isolator {
     /// Lets runs take snapshots, which keep at most this much memory.
     pub(in crate::search) fn allow_snapshots(&self, budget: Bytes) {
-        *self.snapshots() = Snapshots::within(budget);
+        self.snapshots().begin(budget);
     }
 
     /// Behaves like [`allow_snapshots`](Self::allow_snapshots), but no run tests the first snapshot.
@@ -52,9 +52,11 @@ impl Isolator {
 
     /// Makes a run that may continue from a snapshot, and may take one.
     pub(super) fn run_with_snapshots(&self, config: &SimConfig, request: RunRequest) -> Result<RunOutcome, String> {
-        let wanted = self.snapshots().wanted_by(config);
-        let (mut worker, mut lineage) = self.worker(Some(config), wanted == Some(Wanted::SharedStart))?;
+        let (wanted, shares_servers) = (self.snapshots().wanted_by(config), config.search.test.is_some());
+        let (mut worker, mut lineage) =
+            self.worker(Some(config), shares_servers || wanted == Some(Wanted::SharedStart))?;
         let from = lineage.latest_for(config).map(|(_, slot)| slot);
+        let wanted = if shares_servers && from.is_none() { Some(Wanted::Within(Position::SERVERS)) } else { wanted };
         let ((into, freed), size_before) = (lineage.vacancy(from), lineage.size());
         let (slots, room) = (Slots { from, into: wanted.map(|_| into) }, self.snapshots().room(freed));
         let request = request.with_snapshots(slots, wanted.map(|wanted| (wanted, room)));

@@ -37,6 +37,7 @@ use super::runner::Runner;
 use super::starts::seed_of_run;
 use super::time_limit::TimeLimit;
 use tumult_base::{ChoicesInternals as _, Seed, VecMap};
+use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::{Plan, PlannedFault};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -81,6 +82,8 @@ pub(super) struct Shrinker<'a> {
     /// Results of earlier runs.
     known: VecMap<Vec<u8>, bool>,
     best: SimConfig,
+    /// The trace of the last tried run that has failed in the same way.
+    last_trace: TraceHash,
     /// The names of all processes.
     names: Vec<String>,
     /// The duration of the longest original fault.
@@ -105,22 +108,7 @@ pub(super) fn shrink(
     failure: &Failure,
     limit: &TimeLimit<'_>,
 ) -> Option<Shrunk> {
-    let mut shrinker = Shrinker {
-        runner,
-        first,
-        signature: failure.signature(),
-        limit,
-        replays: 0,
-        known: VecMap::new(),
-        best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
-        names: first.process_names.clone(),
-        longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
-        cutoff: Cutoff::generous(first),
-        premises: vec![],
-        awaits_margin: true,
-        is_exhausted: false,
-        held: vec![],
-    };
+    let mut shrinker = Shrinker::new(runner, config, first, failure, limit);
     // Other decisions during the start-up of executables would move everything after it.
     shrinker.best.search.keeps_start_up |= first.executables.first_event > 0 && config.choices.is_default();
     let is_optional = shrinker.best.search.keeps_start_up != config.search.keeps_start_up;
@@ -159,6 +147,21 @@ pub(super) fn shrink(
     shrinker.finish(seed_of_run(config), tight, has_random_start_up)
 }
 
+/// Makes only the first step. Returns the settings and the trace of a run with fewer faults, if one fails.
+pub(super) fn with_fewer_faults(
+    runner: &Runner<'_>,
+    config: &SimConfig,
+    first: &RunOutcome,
+    failure: &Failure,
+    limit: &TimeLimit<'_>,
+) -> Option<(SimConfig, TraceHash)> {
+    let mut shrinker = Shrinker { awaits_margin: false, ..Shrinker::new(runner, config, first, failure, limit) };
+    shrinker.find_premises();
+    shrinker.try_likeliest_faults();
+    shrinker.drop_faults_again();
+    (shrinker.plan().len() < first.plan.len()).then_some((shrinker.best, shrinker.last_trace))
+}
+
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
 pub(super) fn without_shrinking(
     runner: &Runner<'_>,
@@ -190,7 +193,33 @@ pub(super) fn without_shrinking(
     })
 }
 
-impl Shrinker<'_> {
+impl<'a> Shrinker<'a> {
+    fn new(
+        runner: &'a Runner<'a>,
+        config: &SimConfig,
+        first: &'a RunOutcome,
+        failure: &Failure,
+        limit: &'a TimeLimit<'a>,
+    ) -> Self {
+        Self {
+            runner,
+            first,
+            signature: failure.signature(),
+            limit,
+            replays: 0,
+            known: VecMap::new(),
+            best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
+            names: first.process_names.clone(),
+            longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
+            cutoff: Cutoff::generous(first),
+            premises: vec![],
+            awaits_margin: true,
+            is_exhausted: false,
+            held: vec![],
+            last_trace: first.trace,
+        }
+    }
+
     /// Returns whether a run fails in the same way; false if the limits allow no further run.
     fn fails(&mut self, config: &SimConfig) -> bool {
         let known = self.known.get(&key_of(config)).copied();
@@ -215,6 +244,8 @@ impl Shrinker<'_> {
         let outcome = Some(self.limit.run(&|| self.progress(), run)).filter(|it| !cutoff.has_stopped(it))?;
         if outcome.failure.is_none() {
             self.held.push(config.clone());
+        } else if self.is_same(&outcome) {
+            self.last_trace = outcome.trace;
         }
         Some(outcome)
     }

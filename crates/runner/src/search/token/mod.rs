@@ -53,6 +53,8 @@ const DISK: u64 = 21;
 const KEEPS_START_UP: u64 = 22;
 const SITUATION: u64 = 23;
 const REALISM: u64 = 24;
+/// An empty section, which marks a run whose plain test must pass despite the faults of a search.
+const MUST_PASS: u64 = 25;
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -79,6 +81,8 @@ pub(crate) struct Token {
     pub(crate) disk: Option<DiskModel>,
     /// The realism that has overridden the declared one.
     pub(crate) realism: Option<tumult_kernel::Realism>,
+    /// Whether a plain test must pass despite the faults of a search.
+    pub(crate) must_pass: bool,
     /// The trace hash of the run from which the token was made.
     pub(crate) trace: Option<TraceHash>,
     /// The executables and libraries of that run.
@@ -106,6 +110,7 @@ impl Token {
             keeps_start_up: false,
             disk: None,
             realism: None,
+            must_pass: false,
             trace: None,
             files: FileHashes::default(),
             situation: None,
@@ -132,7 +137,7 @@ impl Token {
             _ => None,
         };
         let (choices, redraws) = (config.choices.clone(), config.search.redraws.clone());
-        let SearchOptions { keeps_start_up, disk, realism, .. } = config.search;
+        let SearchOptions { keeps_start_up, disk, realism, must_pass, .. } = config.search;
         Self {
             plan,
             rate,
@@ -141,6 +146,7 @@ impl Token {
             keeps_start_up,
             disk,
             realism,
+            must_pass,
             ..Self::new(test, config.seed, config.schedule)
         }
     }
@@ -148,7 +154,7 @@ impl Token {
     /// Returns whether both tokens identify the same run, regardless of the version that made them and of the trace.
     pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         let run = |t: &Self| (t.test.clone(), t.seed, t.plan.clone(), t.rate, t.schedule, t.choices.clone());
-        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism);
+        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism, t.must_pass);
         run(self) == run(other) && options(self) == options(other)
     }
 
@@ -164,8 +170,15 @@ impl Token {
             Some(times) => Style::Dense(times.into()),
         };
         let (redraws, keeps_start_up, disk) = (self.redraws.clone(), self.keeps_start_up, self.disk);
-        let search =
-            SearchOptions { style, redraws, keeps_start_up, disk, realism: self.realism, ..config.search.clone() };
+        let search = SearchOptions {
+            style,
+            redraws,
+            keeps_start_up,
+            disk,
+            realism: self.realism,
+            must_pass: self.must_pass,
+            ..config.search.clone()
+        };
         Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
     }
 
@@ -224,6 +237,7 @@ impl fmt::Display for Token {
             (KEEPS_START_UP, self.keeps_start_up.then(Vec::new)),
             (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
             (REALISM, self.realism.map(|it| it.to_string().into_bytes())),
+            (MUST_PASS, self.must_pass.then(Vec::new)),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -319,6 +333,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             SITUATION => token.situation = Some(postcard::from_bytes(bytes).ok()?),
             REALISM => token.realism = Some(std::str::from_utf8(bytes).ok()?.parse().ok()?),
             KEEPS_START_UP => token.keeps_start_up = true,
+            MUST_PASS => token.must_pass = true,
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),
                 Err(error) => return Some(Err(refused(&error.to_string()))),

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::incidents::Incidents;
 use super::output::{self, Line, cut};
+use super::plain_test::PlainTest;
 use super::requests::Requests;
 use super::steps::{Caller, Steps};
 use super::{CodeLine, Locator};
@@ -148,7 +149,9 @@ pub struct Executables {
     pub long_waits_ended: u64,
     /// The machine of an ordinary test. Any others are its servers.
     pub tested: Option<ProcessId>,
-    /// The first and the last time at which it has tried to connect to each of them.
+    /// The course of that test.
+    pub test: PlainTest,
+    /// The first and the last time at which it has tried to connect to each server.
     pub contacts: VecMap<ProcessId, (Time, Time)>,
     /// The ports of its loopback to which it has connected, and at which nothing has listened since.
     pub unserved_ports: BTreeSet<u16>,
@@ -252,6 +255,9 @@ impl Executables {
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
         self.incidents.add_line(process, at, &line.1);
+        if self.tested == Some(process) {
+            self.test.add_line(&line.1);
+        }
         if let Some((index, left @ 1..)) = &mut self.panic
             && let entry = &mut self.crashes[*index]
             && entry.crash.process == process

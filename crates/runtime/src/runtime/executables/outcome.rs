@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 #[cfg(doc)]
 use super::Executables;
 use super::Limit;
+use crate::runtime::plain_test::TestOutcome;
 use crate::runtime::requests::Requests;
 use crate::runtime::snapshots::Snapshot;
 use crate::runtime::steps::Step;
@@ -60,6 +61,8 @@ pub struct ExecutablesOutcome {
     pub requests: Option<Requests>,
     /// The numbers of the machines in [`Executables::launched`].
     pub launched: Vec<u32>,
+    /// The course of the plain test.
+    pub test: TestOutcome,
     /// The tests that have run in the process.
     pub harness: crate::runtime::harness::Harness,
 }

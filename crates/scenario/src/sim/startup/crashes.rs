@@ -79,9 +79,7 @@ impl Sim {
 
     /// Keeps the crash points of the start-up, which ends now.
     pub(super) fn end_survey_of_start_up(&mut self) {
-        let now = self.now();
-        self.startup.crashes.points =
-            self.run.world.borrow_mut().disks.take_crash_points(now).unwrap_or_default().points;
+        self.startup.crashes.points = self.take_crash_points().unwrap_or_default().points;
     }
 
     /// Returns the last instant before the power cycle, unless that is over.

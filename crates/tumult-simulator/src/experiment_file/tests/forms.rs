@@ -14,7 +14,7 @@ fn toml_and_toon_give_the_same_definition() {
     assert_eq!(definition.title, "the café stays open");
     assert_eq!(definition.machines[0].command.0, ["redis-server", "--save", "", "--protected-mode", "no"]);
     assert_eq!(definition.probes[0].every.0, Duration::from_millis(1500));
-    assert_eq!(definition.probes[0].request.send.as_deref(), Some("PING\r\n"));
+    assert_eq!(definition.probes[0].request.0[0].send.as_deref(), Some("PING\r\n"));
     assert_eq!(read("x.toon", TOON).unwrap(), definition);
 }
 

@@ -5,6 +5,8 @@
 mod echo;
 mod needs;
 mod requests;
+mod stalls;
+mod workers;
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +14,6 @@ use super::{Ending, Finding, Tally, Verdict, headline};
 use crate::search::announce;
 use crate::search::builder::Search;
 use crate::search::environment::Check;
-use crate::search::exhaust::{CheckRetries, Comparison};
 use crate::search::found::Found;
 use crate::search::main_loop::{RunDigest, worker_action};
 use crate::search::padding::Padding;
@@ -32,6 +33,7 @@ use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
+pub use workers::Workers;
 
 /// Number of failing seeds that suffice to estimate their share.
 const FAILURES_MAX: u64 = 16;
@@ -61,8 +63,12 @@ pub struct Settings<'a> {
     pub is_final: &'a dyn Fn(&Census<'_>) -> bool,
     /// Whether the output of the first seed is printed. That of a token or of a given seed always is.
     pub shows_output: bool,
-    /// Checks the retries in the runs of a request search.
-    pub check_retries: CheckRetries,
+    /// Whether a timeout that a stall has caused is only worth a note, because clients of servers have them by default.
+    pub excuses_timeouts: bool,
+    /// The workers, which may have made the runs of other tests.
+    pub workers: &'a Workers,
+    /// Tells their test function which test to run, if several share their servers.
+    pub selected_test: Option<&'a str>,
 }
 
 /// The runs of one test.
@@ -115,12 +121,11 @@ impl<'a> Census<'a> {
             search.config.choices = Choices::varied(&without_stalls((settings.vary)(seed)));
         }
         let position = SearchPosition::next(&search.subject, true);
-        let runner = Runner {
-            comparison: Some(Comparison::new(settings.check_retries).into()),
-            ..search.runner(test, position.clone())
-        };
+        search.config.search.test = settings.selected_test.map(str::to_owned);
+        let mut runner = search.runner(test, position.clone());
+        settings.workers.lend_to(&mut runner);
         search.debugs.as_deref().inspect(|folder| crate::search::debug::use_folder(folder));
-        assert!(worker_action(&position, &runner).is_none(), "a process takes only one census");
+        assert!(worker_action(&position, &runner).is_none(), "a worker serves the first census");
         if let Some(folder) = &search.debugs {
             search.debug(&runner, folder);
         }
@@ -170,7 +175,7 @@ impl<'a> Census<'a> {
             |it: &&Failure| matches!(it.cause, Cause::TimeLimit { .. } | Cause::Hung { .. } | Cause::Watchdog { .. });
         self.repeated.is_none()
             && self.tally.failures() < FAILURES_MAX
-            && (self.failures().filter(is_at_limit).count() as u64) < SLOW_FAILURES_MAX
+            && (self.failures().filter(is_at_limit).count() as u64) + self.tally.stuck < SLOW_FAILURES_MAX
             && (self.tally.overran == 0 || self.tally.finding().is_none())
             // One seed shows whether the test is a simulation itself, which can make that search.
             && (self.digests.is_empty() || self.other_search().is_none() && !self.search.bounds.requests)
@@ -186,7 +191,7 @@ impl<'a> Census<'a> {
     }
 
     /// Runs as many seeds as have run so far. Returns `false` if no seed or no time is left.
-    fn run_round(&mut self, Settings { vary, .. }: Settings<'_>) -> bool {
+    fn run_round(&mut self, Settings { vary, excuses_timeouts, .. }: Settings<'_>) -> bool {
         let (first, cases, runner) = (self.runs(), &self.search.cases, &self.runner);
         let end = cases.len().min(first + first.clamp(1, ROUND_MAX));
         let case = |n| {
@@ -207,8 +212,7 @@ impl<'a> Census<'a> {
                 let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
                 (ending, digest) = self.run_varied(with_stalls.seed, &without_stalls(variations(&with_stalls)));
                 if has_failed && ending == Ending::Passed {
-                    self.tally.slow += 1;
-                    self.slow.get_or_insert((case, with_stalls));
+                    self.count_slow_run(case, with_stalls, excuses_timeouts);
                 }
             }
             self.add(case, ending, digest);
@@ -260,6 +264,11 @@ impl<'a> Census<'a> {
     pub fn failures(&self) -> impl Iterator<Item = &Failure> {
         let repeated = self.repeated.as_ref().and_then(Found::failure);
         self.digests.iter().filter_map(|(_, digest)| digest.failure.as_deref()).chain(repeated)
+    }
+
+    /// Returns whether a passing seed has connected to a server. [`examine`](Self::examine) takes these records.
+    pub fn has_used_server(&self) -> bool {
+        self.search.state.ledger().counts(Obligation::Contacts).next().is_some()
     }
 
     /// Returns the result of each seed. A repetition has none.
@@ -321,7 +330,8 @@ impl<'a> Census<'a> {
             .then(|| (*case, digest(config, self.runner.run_one(config, false, Padding::NONE))));
         let again = again.filter(|(_, again)| again.failure.is_some());
         let failing = std::slice::from_ref(again.as_ref().unwrap_or(first));
-        let at_limit = found.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. }));
+        let at_limit =
+            found.failure.as_ref().filter(|it| matches!(it.cause, Cause::TimeLimit { .. }) && self.tally.stuck == 0);
         let advice = at_limit.map(|_| "if the test only needs more virtual time, allow it with `--timeout`".to_owned());
         let one = Search {
             explains: self
@@ -388,7 +398,9 @@ impl<'a> Census<'a> {
         let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
         let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
         let counts_runs = self.session.counts_runs();
-        let extras = Extras { verdict: Some(verdict), counts_runs, notes: &notes, failure: report, ..judged };
+        let test_failures = found.map_or(&[][..], |found| &found.seen);
+        let extras =
+            Extras { verdict: Some(verdict), test_failures, counts_runs, notes: &notes, failure: report, ..judged };
         let report = report.map(|report| visible(&report.to_string()));
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
         // The command lists the warnings of a search below its table.

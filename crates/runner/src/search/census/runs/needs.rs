@@ -1,10 +1,10 @@
-//! Finds what the failure of a census needs: stalls, other tests, more real time, or the absence of something that
+//! Finds what the failure of a census needs: other tests, more real time, or the absence of something that
 //! the real machine has.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use super::{Census, Ending, Settings, has_stalls, variations, without_stalls};
+use super::{Census, Ending, has_stalls, variations, without_stalls};
 use crate::report::threads::Threads;
 use crate::search::explain::source::observed_run;
 use crate::search::main_loop::RunDigest;
@@ -18,8 +18,6 @@ use tumult_runtime::runtime::steps::{Act, ROUTINE_MAX, Step};
 const SEEDS_PER_SET: u64 = 6;
 /// The same for each test of the smallest set alone, which may have passed its own seeds by luck.
 const SEEDS_ALONE: u64 = 64;
-/// Number of further seeds that must pass without stalls, before stalls count as the cause of a failure.
-const SEEDS_WITHOUT_STALLS: u64 = 16;
 /// Number of further seeds that must agree, before a variation counts as the cause of a failure.
 const CONFIRMING_SEEDS: u64 = 4;
 /// A run counts as hung only if its limit of real time is this many times the time of a passing run.
@@ -46,18 +44,6 @@ impl Census<'_> {
                 self.tally.overran -= 1;
                 self.tally.long += 1;
             }
-        }
-    }
-
-    /// Tries further seeds for a test that has failed only with stalls, which also bring out ordinary races. The first one that
-    /// fails joins the census.
-    pub(super) fn try_without_stalls(&mut self, Settings { vary, .. }: Settings<'_>) {
-        let Some((case, slow)) = &self.slow else { return };
-        let seeds = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n)));
-        let mut runs = seeds.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
-        let first_failure = || runs.find(|(ending, _)| *ending != Ending::Passed);
-        if let Some((ending, run)) = self.search.state.while_doing("trying seeds without slow threads", first_failure) {
-            self.add(*case, ending, run);
         }
     }
 

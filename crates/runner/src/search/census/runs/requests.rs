@@ -2,6 +2,7 @@
 
 use super::{Census, Ending, Finding};
 use tumult_base::judge::plain::classify_request_search;
+use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 
@@ -11,7 +12,7 @@ impl Census<'_> {
         self.search.bounds.requests
     }
 
-    /// Makes that search, if the first seed has passed. Returns the finding that its failure would be.
+    /// Makes that search, if the first seed has passed. Returns its finding.
     pub fn search_requests(&mut self) -> Option<Finding> {
         if !self.wants_requests() || self.is_repetition() || self.tally.finding() != Some(Finding::Passed) {
             return None;
@@ -19,7 +20,12 @@ impl Census<'_> {
         let found = self.search.run_all(&self.runner, self.begun);
         let is_disturbed = found.plan().is_some_and(|plan| plan.iter().any(PlannedFault::is_searched));
         // The comparison has made the runs that reached a limit inconclusive.
-        let finding = classify_request_search(is_disturbed, Ending::of(found.failure(), None) == Ending::Broken);
+        let is_broken = Ending::of(found.failure(), None) == Ending::Broken;
+        let finding = match found.failure() {
+            Some(failure) => classify_request_search(is_disturbed, is_broken, failure.is_hang()),
+            None if found.runs() == 1 => Finding::Idle,
+            None => Finding::Passed,
+        };
         (self.repeated, self.digests) = (Some(found), vec![]);
         Some(finding)
     }

@@ -1,7 +1,8 @@
 //! Groups the failing runs of the search by their causes, and describes these.
 
-use super::comparison::is_duplicate;
+use super::comparison::{failed_test, is_duplicate};
 use super::disturbances::{Disturbance, Place};
+use crate::search::exhaust::seen::are_alike;
 use crate::search::main_loop::RunDigest;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
@@ -29,6 +30,9 @@ impl Finding<'_> {
 
     /// Returns whether both have the same failure, by the same fault of the same machines or at the same place.
     fn is_like(&self, other: &Self) -> bool {
+        if let Some((ours, theirs)) = failed_test(self.run).zip(failed_test(other.run)) {
+            return are_alike(ours, theirs);
+        }
         let ((place, fault), (other_place, other_fault)) = (self.last(), other.last());
         let (failure, other_failure) = (self.failure(), other.failure());
         // All repeated writes have one signature, but each needs its own fix.
@@ -49,7 +53,10 @@ impl Finding<'_> {
 
 /// Describes each cause by its failure, the trigger and the first places of each of its faults, and the command that explains it.
 pub(super) fn describe<'a>(subject: &Subject, findings: impl Iterator<Item = Finding<'a>>) -> Vec<String> {
-    let causes = grouped(findings, Finding::is_like);
+    // The command lists the further failures of a plain test below its table.
+    let causes = grouped(findings, Finding::is_like).into_iter().enumerate();
+    let causes: Vec<_> =
+        causes.filter(|(n, alike)| *n == 0 || failed_test(alike[0].run).is_none()).map(|it| it.1).collect();
     let mut lines = vec![];
     for (number, alike) in (1..).zip(&causes) {
         let failure = alike[0].failure().to_string();

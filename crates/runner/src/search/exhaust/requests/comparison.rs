@@ -1,21 +1,23 @@
 //! [`Comparison`]: judges a disturbed run of an ordinary test by its requests, and by those of the undisturbed run.
 //!
-//! *Must never* report a test that merely fails with the injected error.
+//! *Must never* fail a test for the injected error, unless it must pass.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
 use super::record_omission;
 use super::retries::{CheckRetries, Control, DisturbedRun, Retry};
 use super::shape::main_message;
-use crate::search::census::Ending;
+use crate::search::census::{Ending, headline};
+use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::message::{Meaning, Message, Session, Verb};
 use tumult_base::{Seed, Time, shortened};
+use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::{Exchange, Inspection};
@@ -27,17 +29,36 @@ const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not 
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
 
+/// The ID and the title of the failure of a test that has not panicked.
+pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
+
+/// Set if this process is a part of the command, and runs a plain test: by `test`, by `exec`, or in an experiment file.
+pub static PLAIN_TEST: OnceLock<PlainTest> = OnceLock::new();
+
+/// The settings of the searches with a plain test.
+#[derive(Clone, Copy, Debug)]
+pub struct PlainTest {
+    /// Checks the retries in a disturbed run.
+    pub check_retries: CheckRetries,
+    /// Whether the test must pass despite their faults.
+    pub must_pass: bool,
+    /// Whether an experiment file has declared its machines, which then get all faults.
+    pub has_deployment: bool,
+}
+
 #[derive(Debug)]
 pub(in crate::search) struct Comparison {
     /// The undisturbed runs, by their seeds. A replay or a pin makes its own.
     usual: Mutex<BTreeMap<Seed, Arc<Undisturbed>>>,
-    check_retries: CheckRetries,
+    test: &'static PlainTest,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Undisturbed {
     exchanges: Vec<Exchange>,
     ended_at: Time,
+    /// The results of the tests of a suite.
+    results: Vec<(Time, bool)>,
 }
 
 /// A check that a request has failed.
@@ -49,58 +70,46 @@ struct Violation {
 }
 
 impl Comparison {
-    pub(in crate::search) fn new(check_retries: CheckRetries) -> Self {
-        Self { usual: Mutex::default(), check_retries }
+    pub(in crate::search) fn new(test: &'static PlainTest) -> Self {
+        Self { usual: Mutex::default(), test }
     }
 
-    /// Replaces the verdict of a run that has a fault of the search.
+    /// Keeps the undisturbed run of a search.
+    pub(super) fn remember(&self, config: &SimConfig, run: &RunOutcome) {
+        self.usual.lock().unwrap_or_else(PoisonError::into_inner).insert(config.seed, Undisturbed::of(run));
+    }
+
+    /// Revises the verdict of a run that has a fault of the search.
     pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
-        let Some(fault) = config.plan.iter().flatten().find(|it| is_disturbance(it)) else { return };
+        let Some(fault) = config.plan.iter().flatten().rfind(|it| is_disturbance(it)) else { return };
         let ending = Ending::of(run.failure.as_ref(), run.executables.limit.clone());
-        let is_broken =
-            ending == Ending::Broken || matches!(run.failure, Some(Failure { cause: Cause::Setup { .. }, .. }));
-        if run.ledger.fails_run(Event::Disturbance { is_broken }, "") {
+        let is_at_limit = matches!(ending, Ending::Unsupported(_) | Ending::Overran(_));
+        // A violated invariant of the deployment stands, and so does a failure of the simulator.
+        if run.failure.as_ref().is_some_and(|it| !(is_at_limit || it.is_hang() || is_of_test(it))) {
             return;
         }
-        let own = run.failure.take();
-        run.ledger = run.ledger.only_allowances();
+        let own = run.failure.take().filter(|_| !is_at_limit);
+        // The injected error explains the other warnings, such as the panic of a task.
+        let of_deployment = [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::UnexpectedReplies];
+        run.ledger.keep_only(if self.test.has_deployment { &of_deployment } else { &[] });
         // The rest of such a run could have had a finding.
         if let Ending::Unsupported(what) | Ending::Overran(what) = &ending {
             run.ledger.miss(Obligation::Search, "limit", &|| {
                 format!("the run with `{} {}` could not be checked, because of {what}", fault.when, fault.what)
             });
         }
+        let usual = self.undisturbed(runner, config);
         if let Some(disturbed) = run.listing.disturbed {
-            let usual = self.undisturbed(runner, config);
-            let retries = (self.check_retries)(&DisturbedRun {
-                listing: &run.listing,
-                disturbed,
-                usual: &usual.exchanges,
-                has_failed: matches!(ending, Ending::Failed { .. }),
-                without_request: &|| without_request(runner, config, run, fault),
-                inspect: &|inspection| repeat(runner, config.clone(), Some(inspection)).listing,
-            });
-            for retry in retries {
-                record_retry(run, retry);
-            }
-            if let Some(violation) = usual.open_transaction(&run.listing.exchanges, disturbed) {
-                violation.record(run);
-            }
             run.ledger.meet(Obligation::Effects, &fault.what.kind().to_string(), 1);
-            let request = describe(run, &run.listing.exchanges[disturbed]);
-            let is_cut_short = run.ended_at < usual.ended_at + LONG;
-            if is_cut_short && matches!(own, Some(Failure { cause: Cause::TimeLimit { .. }, .. })) {
-                run.ledger
-                    .miss(Obligation::Search, "long", &|| "the test polls for too long for a request search".into());
-            } else if own.as_ref().is_some_and(Failure::is_hang) {
-                run.ledger
-                    .miss(Obligation::Termination, "", &|| format!("it hangs after `{}` at {request}", fault.what));
-            } else if own.is_none() && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
-                run.ledger
-                    .miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
+            if loses_reply(fault, run, disturbed) {
+                let has_failed = own.is_some() || run.executables.test.failure.is_some();
+                self.compare((runner, config), run, (fault, disturbed), has_failed);
             }
         } else {
             record_omission(&mut run.ledger, fault);
+        }
+        if let Some(own) = own.filter(|own| counts(own, fault, run, &usual)) {
+            run.failure.get_or_insert(own);
         }
         if run.failure.is_some() {
             run.ledger = run.ledger.only_allowances();
@@ -109,13 +118,58 @@ impl Comparison {
         }
     }
 
+    /// Looks for repeated writes, inherited transactions and missing timeouts after a lost or late reply.
+    fn compare(
+        &self,
+        (runner, config): (&Runner<'_>, &SimConfig),
+        run: &mut RunOutcome,
+        (fault, disturbed): (&PlannedFault, usize),
+        has_failed: bool,
+    ) {
+        let (mut usual, test) = (self.undisturbed(runner, config), &run.executables.test);
+        if let Some((end, _)) = test.results.last().filter(|_| test.is_interrupted) {
+            usual = usual.of_first(test.results.len()).into();
+            let len = run.listing.exchanges.partition_point(|it| it.sent < *end);
+            run.listing.exchanges.truncate(len.max(disturbed + 1));
+        }
+        let retries = (self.test.check_retries)(&DisturbedRun {
+            listing: &run.listing,
+            disturbed,
+            usual: &usual.exchanges,
+            has_failed,
+            without_request: &|| without_request(runner, config, run, fault),
+            inspect: &|inspection| repeat(runner, config.clone(), Some(inspection)).listing,
+        });
+        for retry in retries {
+            record_retry(run, retry);
+        }
+        if let Some(violation) = usual.open_transaction(&run.listing.exchanges, disturbed) {
+            violation.record(run);
+        }
+        if !has_failed && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
+            let request = describe(run, &run.listing.exchanges[disturbed]);
+            run.ledger.miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
+        }
+    }
+
     fn undisturbed(&self, runner: &Runner<'_>, config: &SimConfig) -> Arc<Undisturbed> {
-        let make = || {
-            let run = run_with(runner, config, None);
-            Arc::new(Undisturbed { exchanges: run.listing.exchanges, ended_at: run.ended_at })
-        };
+        let make = || Undisturbed::of(&run_with(runner, config, None));
         Arc::clone(self.usual.lock().unwrap_or_else(PoisonError::into_inner).entry(config.seed).or_insert_with(make))
     }
+}
+
+/// Records the failure or the hang of a test, and returns whether it fails the run.
+fn counts(own: &Failure, fault: &PlannedFault, run: &mut RunOutcome, usual: &Undisturbed) -> bool {
+    if matches!(own.cause, Cause::TimeLimit { .. }) && run.ended_at < usual.ended_at + LONG {
+        let why = || "the test has reached its limit before a long delay could end; set a longer timeout".into();
+        run.ledger.miss(Obligation::Search, "long", &why);
+        return false;
+    }
+    let (obligation, event) =
+        if own.is_hang() { (Obligation::Hang, Event::Hang) } else { (Obligation::Invariant, Event::Violation) };
+    let text = format!("{}, after `{} {}`", headline(own), fault.when, fault.what);
+    run.ledger.miss(obligation, &own.signature(), &|| text.clone());
+    run.ledger.fails_run(event, &text)
 }
 
 /// Repeats a run with another `fault` in place of its disturbance, and keeps the test's own verdict.
@@ -130,7 +184,7 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
 fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
     (config.search.inspection, config.search.inquiry.echo) = (inspection, None);
     (config.search.snapshot, config.search.stop) = (None, None);
-    Runner { comparison: None, ..runner.without_deadline() }.run_one(&config, false, Padding::NONE)
+    Runner { comparison: None, symptoms: None, ..runner.without_deadline() }.run_one(&config, false, Padding::NONE)
 }
 
 /// Lets the `fault` of a run hit the request instead of the reply. Only a broken connection gives the same error then.
@@ -139,9 +193,10 @@ fn without_request(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, fa
     let requests = Requests::of(run);
     let request = requests.all.iter().find(|it| Some(it.index) == run.listing.disturbed && it.is_sent)?;
     let when = When::On(requests.condition(request, Moment::Request));
-    let RunOutcome { listing, failure, .. } = run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
-    (listing.disturbed == run.listing.disturbed)
-        .then(|| Control { exchanges: listing.exchanges, passes: failure.is_none() })
+    let RunOutcome { listing, failure, executables, .. } =
+        run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
+    let passes = failure.is_none() && executables.test.failure.is_none();
+    (listing.disturbed == run.listing.disturbed).then_some(Control { exchanges: listing.exchanges, passes })
 }
 
 fn record_retry(run: &mut RunOutcome, retry: Retry) {
@@ -156,11 +211,39 @@ pub(super) fn is_duplicate(failure: &Failure) -> bool {
     matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == DUPLICATE)
 }
 
+/// Returns the failure of a test, if a run has failed by nothing else.
+pub(super) fn failed_test(run: &RunDigest) -> Option<&TestFailure> {
+    run.test_failure.as_deref().filter(|_| run.failure.as_deref().is_some_and(is_of_test))
+}
+
+fn is_of_test(failure: &Failure) -> bool {
+    matches!(failure.cause, Cause::Panic { .. }) || failure.invariant() == Some(FAILED_TEST.0)
+}
+
+/// Returns whether a fault has kept a reply from an executable, which then cannot know the effect of its request.
+fn loses_reply(fault: &PlannedFault, run: &RunOutcome, disturbed: usize) -> bool {
+    matches!(fault.what, What::Disconnect(_) | What::Withhold(_))
+        && matches!(&fault.when, When::On(condition) if condition.pattern().is_some_and(|it| it.reply.is_some()))
+        && run.executables.launched.contains(&run.listing.exchanges[disturbed].sender)
+}
+
 fn is_disturbance(fault: &PlannedFault) -> bool {
     fault.is_searched() && matches!(&fault.when, When::On(condition) if condition.pattern().is_some())
 }
 
 impl Undisturbed {
+    fn of(run: &RunOutcome) -> Arc<Self> {
+        let (exchanges, results) = (run.listing.exchanges.clone(), run.executables.test.results.clone());
+        Arc::new(Self { exchanges, ended_at: run.ended_at, results })
+    }
+
+    /// Returns the part up to the end of a suite's first `tests`.
+    fn of_first(&self, tests: usize) -> Self {
+        let ended_at = self.results.get(tests - 1).map_or(self.ended_at, |(at, _)| *at);
+        let exchanges = self.exchanges.iter().take_while(|it| it.sent < ended_at).cloned().collect();
+        Self { exchanges, ended_at, results: vec![] }
+    }
+
     /// Finds a statement that has inherited the transaction of the `disturbed` request.
     fn open_transaction(&self, all: &[Exchange], disturbed: usize) -> Option<Violation> {
         let next = |last: &usize| (*last..all.len()).find(|index| all[*index].previous == Some(*last));
@@ -247,7 +330,7 @@ mod tests {
     fn transaction_can_end_within_a_burst() {
         let (idle, open) = (|verb| (verb, Session::Idle), |verb| (verb, Session::InTransaction));
         let exchanges = connection(&[&[idle(Verb::Ping)], &[idle(Verb::Statement)]]);
-        let (usual, begin) = (Undisturbed { exchanges, ended_at: Time::ZERO }, open(Verb::Begin(None)));
+        let (usual, begin) = (Undisturbed { exchanges, ..Undisturbed::default() }, open(Verb::Begin(None)));
         let finding = |burst: &[Step]| {
             usual.open_transaction(&connection(&[&[begin], burst, &[open(Verb::Statement)]]), 0).map(|it| it.index)
         };

@@ -43,7 +43,7 @@ pub(super) enum Oracle {
     Test,
     /// The clients of an experiment file, which are no part of its system.
     File,
-    /// The comparison with the undisturbed run.
+    /// A plain test with only its servers, and the comparison with the undisturbed run.
     Comparison,
 }
 
@@ -99,12 +99,12 @@ fn faults(
     };
     let has_time = end.saturating_since(exchange.sent) > SHORT;
     let mut all = vec![];
-    if is_tested && has_checks {
+    if is_tested {
         all.push(("the connection breaks before", before, What::Disconnect(sender()), None));
         if Rejection::of(exchange, &run.listing.exchanges).is_ok() {
             all.push(("a retryable error answers", before, What::Reject(sender()), None));
         }
-        if let Some(caller) = requests.caller(request) {
+        if let Some(caller) = requests.caller(request).filter(|_| has_checks) {
             all.push(("the client disconnects during", before, What::Reset(requests.name(caller)), None));
         }
     }

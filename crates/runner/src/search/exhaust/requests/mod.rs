@@ -2,8 +2,8 @@
 //! suspension points, and continues after a failure.
 //!
 //! `distinct` finds a request of each `shape`, `disturbances` has the faults for it, `causes` lists the findings, and
-//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` with the undisturbed run takes the
-//! place of its own verdict. The command supplies the check of its `retries`.
+//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` with the undisturbed run adds to
+//! its own verdict. The command supplies the check of its `retries`.
 
 mod cause_lines;
 mod causes;
@@ -25,11 +25,13 @@ use crate::search::runner::Runner;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
+pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTest};
 use distinct::{Request, Requests};
 use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
@@ -63,21 +65,22 @@ impl Places {
 impl Search {
     /// Tries each disturbance at each place.
     pub(in crate::search) fn exhaust_requests(&self, runner: &Runner<'_>, begun: Instant) -> Found {
-        let oracle = match runner.comparison {
-            Some(_) => Oracle::Comparison,
-            None if self.subject.is_standalone => Oracle::File,
-            None => Oracle::Test,
+        let oracle = match PLAIN_TEST.get() {
+            Some(test) if !test.has_deployment => Oracle::Comparison,
+            _ if self.subject.is_standalone => Oracle::File,
+            _ => Oracle::Test,
         };
         let mut config = self.plain_settings(runner);
         config.search.lists_requests = true;
         let first = runner.run_one(&config, false, Padding::NONE);
+        runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &first));
         let requests = Requests::of(&first);
         let distinct = || requests.all.iter().filter(|it| it.is_first);
         let (of_requests, of_futures) = (at_requests(&requests, distinct(), oracle), at_suspensions(&first));
         let extent = describe_extent(&requests, &of_requests, of_futures.len());
         let mut places = Places(of_futures.into_iter().chain(of_requests).collect());
         let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
-        self.record_first_run(&first, places.0.is_empty() && oracle != Oracle::Comparison);
+        self.record_first_run(&first, places.0.is_empty() && !self.subject.is_ordinary());
 
         let runner = Runner {
             stops_at_failure: self.after_failure.is_none(),
@@ -104,6 +107,10 @@ impl Search {
                     .into_iter()
                     .flat_map(|(trial, all)| all.into_iter().map(move |it| Place { follows: Some(trial), ..it })),
             );
+        }
+        if end == End::Failed {
+            // A test that only passes on the injected error must not get the report.
+            walk.digests[1..].sort_by_key(|(_, run)| comparison::failed_test(run).map(|failure| failure.kind));
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)
@@ -145,9 +152,12 @@ impl Search {
         let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
         let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
         let causes = causes::describe(&self.subject, findings).join("\n");
+        let has_hung = walk.failures().any(|(_, run)| run.failure.as_deref().is_some_and(Failure::is_hang))
+            || self.state.ledger().misses(Obligation::Hang).next().is_some();
+        let hangs = if PLAIN_TEST.get().is_some() && !has_hung { "; none made the test hang" } else { "" };
         match end {
             End::Failed if causes.is_empty() => "the run fails without any fault of the search".into(),
-            End::Failed => format!("the search has tried {tried}; this report explains cause 1\n{causes}"),
+            End::Failed => format!("the search has tried {tried}{hangs}; this report explains cause 1\n{causes}"),
             _ if self.symptoms.is_some() => format!("the search for the bug has tried {tried}"),
             End::Passed | End::Interrupted => format!("no counterexample with {tried}"),
         }

@@ -115,6 +115,7 @@ impl FoundWire {
             tolerated: self.tolerated,
             crash_states: self.crash_states,
             notes: self.notes,
+            seen: vec![],
             isolated: None,
         }
     }

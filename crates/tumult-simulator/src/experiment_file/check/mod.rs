@@ -1,30 +1,30 @@
 //! Checks the rules of an experiment file that the types of its keys do not express.
 
+mod clients;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tumult_scenario::fault::ConditionInternals as _;
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
-use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
-use super::placeholders::{self, Capture, Number, Placeholders};
+use super::definition::{Definition, Estimate, Hypothesis, Machine, Measure, When, keyed};
+use super::placeholders::{self, Number};
 use super::problem::Problem;
-use super::request::sample_captures;
 use super::restart::Restart;
-use super::servers::{Server, ServerKind};
-use super::{consistency, failure_mode, invariants, jobs};
+use super::servers::Server;
+use super::test::Test;
+use super::{consistency, failure_mode, invariants};
+use clients::client;
+pub(super) use clients::request;
 
-/// Maximum number of requests that a client starts in one run. All results are kept until its end.
-const REQUESTS_MAX: u128 = 1_000_000;
-/// Maximum number of requests of a client that wait at the same time. Each has a thread and a connection.
-const WAITING_MAX: u128 = 300;
 /// Maximum number of machines and clients. Each machine has real processes and descriptors.
 const PROCESSES_MAX: usize = 256;
 
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     check_keys(definition)?;
-    let reason =
-        "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses`, or `verify` to a client";
+    let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`";
     require(!definition.hypotheses.is_empty() || definition.checks_data(), "", reason)
 }
 
@@ -52,6 +52,8 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
         )?;
     }
     names(definition)?;
+    definition.spare.0.iter().try_for_each(|name| is_among(name, definition.machine_names(), "machine", "spare"))?;
+    definition.test.iter().try_for_each(Test::check)?;
     definition.disks.check()?;
     keyed("links", &definition.links).try_for_each(|(key, it)| it.check(&key, definition))?;
     definition.random_faults.iter().try_for_each(|it| it.check(definition))?;
@@ -118,7 +120,9 @@ pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
     ];
     let is_valid = definition.max_faults.is_none_or(|it| definition.search.is_some() && (1..=2).contains(&it));
     require(is_valid, "max_faults", "expected 1 or 2, and `search = \"requests\"`")?;
-    excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set || definition.search.is_none(), key, reason))
+    let spares = definition.random_faults.as_ref().is_some_and(|random| !random.spare.0.is_empty());
+    let reason = format!("{reason}{}", if spares { ", and move `spare` to the top of the file" } else { "" });
+    excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set || definition.search.is_none(), key, &reason))
 }
 
 fn estimate(estimate: &Estimate) -> Result<(), Problem> {
@@ -142,17 +146,19 @@ fn names(definition: &Definition) -> Result<(), Problem> {
             && !["everyone", "localhost"].contains(&&**name);
         let expected = "expected a lowercase host name, such as `db-1`, other than `everyone` and `localhost`";
         require(is_valid, &key, format!("invalid name `{name}`: {expected}"))?;
-        require(!seen.contains(&name), key, format!("the name `{name}` is taken; choose another"))?;
+        require(
+            !seen.contains(&name) && definition.tested() != Some(name),
+            key,
+            format!("the name `{name}` is taken; choose another"),
+        )?;
         seen.push(name);
     }
     Ok(())
 }
 
 fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
-    let directory = machine.directory.iter().map(|path| (format!("{key}.directory"), path));
-    for (key, path) in directory.chain(machine.files.keys().map(|path| (format!("{key}.files.{path}"), path))) {
-        require(path.starts_with('/'), key, format!("`{path}` is on the simulated disk: begin it with `/`"))?;
-    }
+    machine.directory.iter().try_for_each(|path| is_simulated_path(format!("{key}.directory"), path))?;
+    files(key, &machine.files)?;
     let restarts = machine.restart != Restart::No;
     require(
         !(restarts && machine.one_off),
@@ -180,7 +186,19 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
     let texts =
         commands.chain(probe).chain(upgrade).flat_map(|(name, words)| words.0.iter().map(move |word| (name, word)));
     are_spelt_right(key, texts.chain(machine.env.values().map(|value| ("env", value))), Number::Unneeded)?;
-    machine.env.keys().try_for_each(|name| {
+    variables(key, &machine.env)
+}
+
+fn is_simulated_path(key: String, path: &str) -> Result<(), Problem> {
+    require(path.starts_with('/'), key, format!("`{path}` is on the simulated disk: begin it with `/`"))
+}
+
+pub(super) fn files(key: &str, files: &BTreeMap<String, String>) -> Result<(), Problem> {
+    files.keys().try_for_each(|path| is_simulated_path(format!("{key}.files.{path}"), path))
+}
+
+pub(super) fn variables(key: &str, env: &BTreeMap<String, String>) -> Result<(), Problem> {
+    env.keys().try_for_each(|name| {
         let reason = format!("invalid name `{name}`: expected a word without `=`");
         require(!name.is_empty() && !name.contains('='), format!("{key}.env"), reason)
     })
@@ -199,159 +217,7 @@ fn are_spelt_right(
     })
 }
 
-fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
-    let (phases, every) = (&definition.phases, client.every.0);
-    let key_of = |name: &str| format!("{key}.{name}");
-    is_positive(every, key_of("every"))?;
-    let reason = "the interval is longer than `phases.baseline`, which would have no request; shorten it";
-    require(every <= phases.baseline.0, key_of("every"), reason)?;
-    let outage = definition.random_faults.as_ref().and_then(|it| it.long_outage).map_or(Duration::ZERO, |it| it.0);
-    let length = phases.warmup.0 + 2 * (phases.baseline.0 + outage) + phases.during.0;
-    let reason = format!("a run would have more than {REQUESTS_MAX} requests; choose a longer interval");
-    require(length.as_nanos() / every.as_nanos() <= REQUESTS_MAX, key_of("every"), reason)?;
-    let longest = client.request.longest();
-    let reason = format!(
-        "more than {WAITING_MAX} requests could be pending at once; choose a longer interval or a shorter timeout"
-    );
-    require(longest.as_nanos() / every.as_nanos() <= WAITING_MAX, key_of("every"), reason)?;
-    let reason = "the attempts can take longer than `phases.baseline`, so a hang could go unnoticed; shorten \
-                  `timeout`, make fewer `attempts`, or lengthen the phase";
-    require(longest <= phases.baseline.0, key_of("request.timeout"), reason)?;
-
-    jobs::check(key, client)?;
-    requests_of(key, client, definition)
-}
-
-/// Checks the requests of a client, each of which can use the named groups of those before it.
-fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
-    let mut captures = vec![];
-    for (key, it) in keyed(&format!("{key}.setup"), &client.setup) {
-        request(&key, it, (Number::Unneeded, &captures), definition)?;
-        captures.extend(sample_captures(it, &captures));
-    }
-    let own = sample_captures(&client.request, &captures);
-    let reader =
-        client.verify.iter().map(|it| ("verify", it)).chain(client.effects.iter().map(|it| ("effects", it))).next();
-    let number = match reader {
-        Some((_, reader)) if reader.uses(&own) => Number::Unneeded,
-        Some(_) => Number::MissingForVerify,
-        None => Number::Missing,
-    };
-    request(&format!("{key}.request"), &client.request, (number, &captures), definition)?;
-    let Some((name, reader)) = reader else { return Ok(()) };
-    let key = format!("{key}.{name}");
-    let reason = "without `expect`, a request over TCP reads no reply, and so verifies nothing; add `expect`";
-    require(reader.tcp.is_none() || reader.expect.is_some(), &key, reason)?;
-    let may_get_two_ids = client.request.attempts() > 1 && reader.uses(&own);
-    let reason = "a retry can create the job again under a different ID, which would go unnoticed; count by `{n}`";
-    require(!may_get_two_ids || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
-    let is_boolean = reader.has_redis_command(&["exists", "hexists", "sismember"]);
-    let reason = "this command cannot show a second effect; count the effects, as with INCR and GET";
-    require(!is_boolean || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
-    if client.verify.is_some() {
-        require(
-            !reader.is_query() || reader.expect.is_some(),
-            &key,
-            "a query succeeds even if it finds nothing; add `expect`",
-        )?;
-        let pattern = reader.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
-        let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
-        require(
-            !accepts_all,
-            format!("{key}.expect"),
-            "every reply matches, so this verifies nothing; match the expected data",
-        )?;
-    }
-    request(&key, reader, (number, &[own, captures].concat()), definition)
-}
-
-/// Finds the server of a request by `sql` or `redis`.
-fn login(key: &str, request: &Request, definition: &Definition) -> Result<(), Problem> {
-    let (kinds, what): (&[_], _) = match request {
-        Request { sql: Some(_), .. } => (&[ServerKind::Postgres, ServerKind::Mariadb], "SQL server"),
-        Request { redis: Some(_), .. } => (&[ServerKind::Redis], "Redis"),
-        _ => {
-            return require(
-                request.server.is_none(),
-                format!("{key}.server"),
-                "this key applies only to `sql` and `redis`; remove it",
-            );
-        }
-    };
-    let mut fitting: Vec<_> = definition.servers.iter().filter(|it| kinds.contains(&it.kind)).collect();
-    if let Some(name) = &request.server {
-        is_among(name, fitting.iter().map(|it| &*it.name), what, &format!("{key}.server"))?;
-        fitting.retain(|it| it.name == *name);
-    }
-    require(!fitting.is_empty(), key, format!("`servers` has no {what}; add one, or use `command`"))?;
-    require(fitting.len() == 1, key, "several servers match; name one with `server`")?;
-    request.login.get_or_init(|| fitting[0].login());
-    Ok(())
-}
-
-/// Checks a request that can use these `captures`. `without_number` applies if none of its texts has `{n}`.
-pub(super) fn request(
-    key: &str,
-    request: &Request,
-    (without_number, captures): (Number, &[Capture]),
-    definition: &Definition,
-) -> Result<(), Problem> {
-    let key_of = |name: &str| format!("{key}.{name}");
-    let kinds = [
-        request.http.is_some(),
-        request.tcp.is_some(),
-        request.sql.is_some(),
-        request.redis.is_some(),
-        request.command.is_some(),
-    ];
-    require(
-        kinds.iter().filter(|is| **is).count() == 1,
-        key,
-        "expected exactly one of `http`, `tcp`, `sql`, `redis` and `command`",
-    )?;
-    login(key, request, definition)?;
-    let has_tls = request.http.as_ref().is_some_and(|url| url.starts_with("https:"));
-    require(request.ca.is_none() || has_tls, key_of("ca"), "this key applies only to a URL with `https`; remove it")?;
-    for (name, is_set) in [
-        ("method", request.method.is_some()),
-        ("headers", !request.headers.is_empty()),
-        ("status", request.status.is_some()),
-    ] {
-        require(!is_set || request.http.is_some(), key_of(name), "this key applies only to `http`; remove it")?;
-    }
-    let reason = "this key applies only to `http` and `tcp`; remove it";
-    require(request.send.is_none() || request.http.is_some() || request.tcp.is_some(), key_of("send"), reason)?;
-    let is_status = request.status.is_none_or(|status| (100..600).contains(&status));
-    require(is_status, key_of("status"), "expected an HTTP status code, such as 204")?;
-    is_positive(request.timeout.0, key_of("timeout"))?;
-
-    let has_number = request.texts().any(|(_, text)| Number::is_in(text));
-    let captured = Placeholders { captures, ..Placeholders::default() };
-    are_spelt_right(
-        key,
-        request.texts().map(|(name, text)| (name, captured.fill(text))),
-        if has_number { Number::Unneeded } else { without_number },
-    )?;
-    if let Some((name, _)) = request.texts().find(|(name, text)| *name != "command" && text.contains("${n}")) {
-        require(has_number, key_of(name), "`${n}` is left for the shell to expand; write `{n}`")?;
-    }
-    let has_machine = request.texts().any(|(_, text)| text.contains(Placeholders::MACHINE));
-    let machines = &request.machines.0;
-    let reason = "`machines` gives the values of `{machine}`; write both, or neither";
-    require(has_machine != machines.is_empty(), key_of("machines"), reason)?;
-    for machine in machines {
-        is_among(machine, definition.machine_names(), "machine", &key_of("machines"))?;
-    }
-
-    let values = Placeholders { machine: machines.first().map(String::as_str), number: Some(1), captures };
-    let flaw = |(name, reason)| Problem::at(key_of(name), reason);
-    if let Some((name, host)) = super::request::examine(request, values).map_err(flaw)? {
-        is_among(&host, definition.machine_names(), "machine", &key_of(name))?;
-    }
-    Ok(())
-}
-
-fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> {
+pub(super) fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> {
     let fault = parse_fault(line).map_err(|reason| Problem::at(key, reason))?;
     let (at, request) = match &fault.when {
         fault::When::At(at) => (at.since_start(), None),
@@ -383,7 +249,8 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     } else {
         format!("the workloads end after {time:?}, before this fault; move it, or lengthen their `duration`")
     };
-    require(at < time, key, reason)?;
+    let ends_with_test = definition.outer_test.is_some() || definition.test.is_some() && !definition.has_phases();
+    require(at < time || ends_with_test, key, reason)?;
     for name in fault.what.processes() {
         is_among(name, definition.process_names(), "machine or client", key)?;
         let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));

@@ -1,5 +1,7 @@
 //! Turns a failing seed into a report: records the run, shrinks it, explains it and replays it.
 
+mod brief;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -7,7 +9,6 @@ use super::artifacts;
 use super::confirm::Replays;
 use super::course::{describe_causes, describe_race, fails_in_set_up};
 use super::determinism::DeterminismCheck;
-use super::evidence::Evidence;
 use super::explain::source::{self, Source};
 use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
@@ -20,7 +21,6 @@ use super::shrink::{Shrunk, shrink, without_shrinking};
 use super::subject::Subject;
 use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
-use crate::report::threads::Threads;
 use crate::report::{Details, FailureText, Suspects};
 use tumult_base::Seed;
 use tumult_kernel::Realism;
@@ -116,6 +116,9 @@ impl Diagnosis<'_> {
             runner.run_one(&case.config, true, Padding::NONE)
         };
         let first_run = begun.elapsed();
+        if let Some(failed) = self.of_slow(case, failure, &recorded, first_run) {
+            return failed;
+        }
         if let Err(cause) = self.check_reproduction(case, failure, &recorded, Padding::number(1)) {
             let failure = Failure { cause, ..failure.clone() };
             let details = Details {
@@ -192,34 +195,13 @@ impl Diagnosis<'_> {
         self.replay_and_report(&case, &failure, with_source(details, source), &runs)
     }
 
-    /// Reports a case from a single recorded run, if it needs no explanation and that run suffices.
-    fn of_unexplained(&self, case: &Case, failure: &Failure) -> Option<Box<Failed>> {
-        // Users compare printed events with those of passing runs, which lack the details of a run with source lines.
-        if self.explains.is_some() || !failure.is_reproducible() || self.logs.is_asked_for() {
-            return None;
-        }
-        let case = Case { config: settings_of_token(&case.config)?, ..case.clone() };
-        let run = self.detailed_replay(&case, failure)?;
-        let details = Details {
-            plan: describe_faults(&run.faults),
-            located: run.failure.clone(),
-            race: describe_race(&case.config, &run),
-            ..describe_causes(&case.config, &run, &run, failure, vec![])
-        };
-        let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
-        let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };
-        let mut failed = self.replay_and_report(&case, failure, with_source(details, source), &[("as found", &run)]);
-        failed.evidence = Evidence::of_recorded(self.determinism.subject, &case.config, run);
-        Some(failed)
-    }
-
     /// Returns whether the report has the steps of threads even without an explanation.
     pub(super) fn shows_steps(&self, failure: &Failure) -> bool {
         self.is_ordinary() && matches!(failure.cause, Cause::Panic { .. })
     }
 
     fn is_ordinary(&self) -> bool {
-        self.determinism.subject.own_crate() == super::census::CRATE
+        self.determinism.subject.is_ordinary()
     }
 
     /// Explains the failure of an ordinary test by the steps of its threads.
@@ -409,8 +391,9 @@ pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
 }
 
 fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
-    let SearchOptions { redraws, keeps_start_up, disk, realism, .. } = config.search.clone();
-    let search = SearchOptions { style, redraws, keeps_start_up, disk, realism, ..SearchOptions::default() };
+    let SearchOptions { redraws, keeps_start_up, disk, realism, must_pass, test, .. } = config.search.clone();
+    let search =
+        SearchOptions { style, redraws, keeps_start_up, disk, realism, must_pass, test, ..SearchOptions::default() };
     SimConfig { plan, search, ..config.clone() }
 }
 

@@ -1,25 +1,26 @@
 //! The keys of an experiment file. The comments become the descriptions of the published schema.
 
+mod clients;
+
 use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroU64};
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::Deserialize;
-use tumult_sim::journal::{Outcome, Unit};
+use tumult_sim::journal::Outcome;
 
 use super::consistency::Consistency;
 use super::failure_mode::{FailureMode, Guard};
 use super::invariants::DataInvariant;
-use super::jobs::Delivery;
-use super::login::Login;
 use super::random_faults::RandomFaults;
 use super::restart::{Restart, RestartLimit};
 use super::servers::Server;
 use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
+use super::test::{self, Test};
 use super::values::{Date, Named, Names, Span, Words};
 use crate::programs::Needs;
+pub(super) use clients::{Client, Request};
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -62,6 +63,10 @@ pub(super) struct Definition {
     /// The machines of the system under test.
     #[serde(default)]
     pub(super) machines: Vec<Machine>,
+    /// Machines that neither random faults nor searches stop, such as a stand-in for a third party.
+    #[serde(default)]
+    pub(super) spare: Names,
+    pub(super) test: Option<Test>,
     /// Built-in workloads, whose histories are checked.
     #[serde(default)]
     pub(super) consistency: Vec<Consistency>,
@@ -70,9 +75,9 @@ pub(super) struct Definition {
     pub(super) crash_states: Option<NonZeroU32>,
     /// Whether the crash-point search also cuts the power during startup. Default: yes.
     pub(super) crash_first_start: Option<bool>,
-    /// The machine of the plain test whose servers these are.
+    /// The machine of the plain test whose servers these are, under `test` or `exec`.
     #[serde(skip)]
-    pub(super) tested: Option<&'static str>,
+    pub(super) outer_test: Option<&'static str>,
     /// The search to run instead of seeds.
     pub(super) search: Option<Search>,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
@@ -121,7 +126,12 @@ impl Definition {
 
     /// Returns the names that faults and links can use.
     pub(super) fn process_names(&self) -> impl Iterator<Item = &str> {
-        self.machine_names().chain(self.clients().map(|(_, client)| &*client.name)).chain(self.tested)
+        self.machine_names().chain(self.clients().map(|(_, client)| &*client.name)).chain(self.tested())
+    }
+
+    /// Returns the machine of the plain test, if there is one.
+    pub(super) fn tested(&self) -> Option<&'static str> {
+        self.outer_test.or(self.test.as_ref().map(|_| test::NAME))
     }
 
     /// Returns each request with its key.
@@ -129,11 +139,8 @@ impl Definition {
         let mut all = vec![];
         for (key, client) in keyed("workload", &mut self.workload).chain(keyed("probes", &mut self.probes)) {
             all.extend(keyed(&format!("{key}.setup"), &mut client.setup));
-            let named = [
-                ("request", Some(&mut client.request)),
-                ("verify", client.verify.as_mut()),
-                ("effects", client.effects.as_mut()),
-            ];
+            all.extend(client.request.keys(&key).into_iter().zip(&mut client.request.0));
+            let named = [("verify", client.verify.as_mut()), ("effects", client.effects.as_mut())];
             all.extend(named.into_iter().filter_map(|(name, request)| Some((format!("{key}.{name}"), request?))));
         }
         all.extend(keyed("invariants", &mut self.invariants).map(|(key, it)| (format!("{key}.query"), &mut it.query)));
@@ -142,13 +149,16 @@ impl Definition {
 
     /// Returns whether anything but hypotheses judges a run.
     pub(super) fn checks_data(&self) -> bool {
-        !self.consistency.is_empty() || !self.invariants.is_empty() || self.clients().any(|(_, client)| client.writes())
+        !self.consistency.is_empty()
+            || !self.invariants.is_empty()
+            || self.tested().is_some()
+            || self.clients().any(|(_, client)| client.writes() || client.judges_replies())
     }
 
-    /// Returns whether the file is an experiment. With `consistency` and no key that needs phases, it runs as a test.
+    /// Returns whether the file is an experiment. With `consistency` or `test`, and no key that needs phases, it runs as a test.
     pub(super) fn has_phases(&self) -> bool {
         let has_labels = self.target.is_some() || !self.tags.is_empty() || !self.regulatory.is_empty();
-        self.consistency.is_empty()
+        self.consistency.is_empty() && self.test.is_none()
             || self.phases != Phases::default()
             || self.clients().next().is_some()
             || self.estimate.is_some()
@@ -296,135 +306,6 @@ pub(super) struct Ready {
     pub(super) command: Option<Words>,
     /// The run fails if the machine is not ready within this time. Default: 60 s.
     pub(super) within: Option<Span>,
-}
-
-/// A process that sends requests at a fixed interval, even while earlier ones are pending.
-#[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `name` and `request`")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Client {
-    /// The name of the process, and of its probes in the journal.
-    pub(super) name: String,
-    /// The interval between requests, and between samples. Default: 500 ms.
-    #[serde(default = "Client::usual_interval")]
-    pub(super) every: Span,
-    /// Requests to send first, in order. Each is retried until it succeeds.
-    #[serde(default)]
-    pub(super) setup: Vec<Request>,
-    /// The request. Its number `{n}` counts from 1.
-    pub(super) request: Request,
-    /// A request that must succeed from the middle of POST, for each `{n}` for which `request` has succeeded.
-    pub(super) verify: Option<Request>,
-    /// For background jobs: a request whose value is the number of times that job `{n}` has taken effect.
-    pub(super) effects: Option<Request>,
-    /// The guarantee for how many times each job takes effect.
-    pub(super) claims: Option<Delivery>,
-    /// The time after the end of POST within which each job must have taken effect. Default: 1 min.
-    pub(super) within: Option<Span>,
-    /// The delay before `effects` or `verify` runs again, to find duplicates and late jobs. Default for `effects`: 5
-    /// min.
-    pub(super) settle: Option<Span>,
-    /// The unit of the value in the replies. If set, the journal records the value as a probe.
-    #[serde(default)]
-    #[cfg_attr(test, schemars(with = "String", extend("enum" = Unit::ALL), skip_serializing))]
-    pub(super) unit: Option<Unit>,
-}
-
-impl Client {
-    /// Returns whether its requests are known to write, because something reads them back.
-    pub(super) const fn writes(&self) -> bool {
-        self.verify.is_some() || self.effects.is_some()
-    }
-
-    fn usual_interval() -> Span {
-        Span(Duration::from_millis(500))
-    }
-}
-
-/// A request using `http`, `tcp`, `sql`, `redis` or `command`. Its strings can contain `{machine}`, `{n}`, `{n:08}` for
-/// eight digits, and the named groups captured by earlier requests, which are encoded for their place.
-#[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp`, `sql`, `redis` or `command`")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Request {
-    /// The URL of an HTTP request.
-    pub(super) http: Option<String>,
-    /// The HTTP method. Default: `POST` with `send`, otherwise `GET`.
-    pub(super) method: Option<String>,
-    /// HTTP headers.
-    #[serde(default)]
-    pub(super) headers: BTreeMap<String, String>,
-    /// The HTTP status that counts as success. Default: any from 200 to 299.
-    pub(super) status: Option<u16>,
-    /// For HTTPS: a PEM file with the CAs that the client trusts. Default: any certificate is accepted.
-    pub(super) ca: Option<String>,
-    #[serde(skip)]
-    pub(super) ca_contents: Vec<u8>,
-    /// A query for an entry in `servers`. The reply has one line per row, with `|` between the columns.
-    pub(super) sql: Option<String>,
-    /// A command for an entry in `servers`. The reply has one line per element.
-    pub(super) redis: Option<Words>,
-    /// The name of the entry in `servers`, if several are of the same kind.
-    pub(super) server: Option<String>,
-    #[serde(skip)]
-    pub(super) login: OnceLock<Login>,
-    /// The host and port to connect to over TCP.
-    pub(super) tcp: Option<String>,
-    /// A command that runs on the client's machine and must exit with 0.
-    pub(super) command: Option<Words>,
-    #[serde(skip)]
-    pub(super) needs: Needs,
-    /// The body of the HTTP request, or the text that is sent over TCP.
-    pub(super) send: Option<String>,
-    /// A regular expression to find in the reply. The value is its first group, or the whole reply if it has none.
-    pub(super) expect: Option<String>,
-    /// The values of `{machine}`. Requests use them round-robin, and each retry moves on to the next one.
-    #[serde(default)]
-    pub(super) machines: Names,
-    /// The timeout for each attempt. Default: 1 s.
-    #[serde(default = "Request::usual_timeout")]
-    pub(super) timeout: Span,
-    /// The number of attempts. Each begins when `timeout` has passed since the start of the previous one. Default: 1.
-    pub(super) attempts: Option<NonZeroU32>,
-}
-
-impl Request {
-    fn usual_timeout() -> Span {
-        Span(Duration::from_secs(1))
-    }
-
-    pub(super) fn attempts(&self) -> u32 {
-        self.attempts.map_or(1, u32::from)
-    }
-
-    /// Returns the texts that can have placeholders, each with the name of its key.
-    pub(super) fn texts(&self) -> impl Iterator<Item = (&'static str, &String)> {
-        let single = [
-            ("http", &self.http),
-            ("tcp", &self.tcp),
-            ("sql", &self.sql),
-            ("send", &self.send),
-            ("expect", &self.expect),
-        ];
-        let words = self.command.iter().flat_map(|words| &words.0).map(|word| ("command", word));
-        let words = words.chain(self.redis.iter().flat_map(|words| &words.0).map(|word| ("redis", word)));
-        let single = single.into_iter().filter_map(|(name, text)| Some((name, text.as_ref()?)));
-        single.chain(self.headers.values().map(|value| ("headers", value))).chain(words)
-    }
-
-    /// Returns whether it goes to a ready server, whose answer has rows.
-    pub(super) const fn is_query(&self) -> bool {
-        self.sql.is_some() || self.redis.is_some()
-    }
-
-    pub(super) fn has_redis_command(&self, names: &[&str]) -> bool {
-        self.redis.as_ref().and_then(|words| words.0.first()).is_some_and(|it| names.contains(&&*it.to_lowercase()))
-    }
-
-    /// Returns the time after which all attempts have ended.
-    pub(super) fn longest(&self) -> Duration {
-        self.timeout.0.saturating_mul(self.attempts())
-    }
 }
 
 /// A claim about the replies that a client receives.
