@@ -145,3 +145,18 @@ fn write_that_may_be_a_retry_is_a_warning() {
     strict(r#"$CLI rpush q a b; while [ "$($CLI lpop q || $CLI lpop q)" ]; do :; done"#).has(1, &["unchecked-retries"]);
     strict("$CLI rpush q a b; $CLI lpop q; $CLI lpop q").has(0, &["checked: 0 retried writes"]);
 }
+
+#[test]
+fn write_that_catches_up_after_a_late_reply_is_no_retry() {
+    let user = User::new("requests pool");
+    // It counts once a minute, each time with another connection.
+    let counting = |patience: u32| {
+        let ask = |socket: u32, command: &str| format!("echo {command} >&{socket} && read -t {patience} <&{socket}");
+        let (first, ping, second) = (ask(3, "incr n"), ask(3, "ping"), ask(4, "incr n"));
+        let connect = "exec 3<>/dev/tcp/localhost/6379 4<>/dev/tcp/localhost/6379";
+        let script = format!("{connect}; {first} && {ping}; [ $SECONDS -lt 60 ] || {{ {second}; }}");
+        user.run(&format!("cargo tumult exec --search requests --server redis -- bash -c '{script}'"))
+    };
+    counting(99).has(0, &["1 passed"]);
+    counting(61).has(1, &["`incr n` took effect 2 times"]);
+}

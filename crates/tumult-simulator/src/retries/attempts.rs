@@ -54,12 +54,13 @@ impl<'a> Traffic<'a> {
     pub(super) fn attempts(&self, run: &DisturbedRun<'_>) -> Vec<Attempts<'_>> {
         let exchanges = &run.listing.exchanges;
         let healed_at = run.listing.fault.as_ref().and_then(|fault| fault.healed_at).unwrap_or(Time::MAX);
-        // A periodic write merely occurs more often in a longer run, after its reply has arrived.
+        // A client that goes on with the connection has got the late reply. After that, a periodic write merely occurs
+        // more often in a longer run, on any connection of its pool.
+        let connection = exchanges[run.disturbed].connection;
+        let has_reply = exchanges.iter().any(|it| it.connection == connection && it.sent >= healed_at);
         let may_be_retry = |later: &&Transaction<'_>| {
             let start = later.calls[0].exchanges[0];
-            let has_reply =
-                later.connection == exchanges[run.disturbed].connection && exchanges[start].sent >= healed_at;
-            start > run.disturbed && !has_reply
+            start > run.disturbed && !(has_reply && exchanges[start].sent >= healed_at)
         };
         // A loop that empties a queue makes as many calls as usual, although one of them is a retry.
         let control = LazyCell::new(run.without_request);
