@@ -60,7 +60,7 @@ fn search_does_not_stop_a_spared_machine() {
 fn mistakes_in_flows_are_named() {
     for (keys, client, message) in [
         ("", "request = []", "the list is empty; add a step"),
-        ("", "request = [{ redis = 'ping' }, { redis = 'get {id}' }]", "`workload[0].request[1].redis`"),
+        ("", "request = [{ redis = 'ping' }, { redis = 'get {machien}' }]", "`workload[0].request[1].redis`"),
         ("", "request = { redis = 'ping', never_wrong = true }", "no reply would be wrong; add `expect`"),
         ("", "request.redis = 'ping'\nsetup = [{ redis = 'ping', never_wrong = true }]", "only to the `request`"),
         ("spare = 'bd'", "request.redis = 'ping'", "there is no machine `bd`"),

@@ -111,3 +111,16 @@ fn lost_element_shows_its_client_and_the_answer_that_promised_it() {
     ]);
     found.assert_lacks(&["of client", "updates `"]);
 }
+
+#[test]
+fn run_that_is_too_slow_for_the_limit_gets_a_short_report_that_says_so() {
+    for (bytes, is_slow) in [(1, false), (30_000, true)] {
+        let script = format!("dd if=/dev/zero of=/dev/null bs=1 count={bytes}; false");
+        let text = format!(
+            "title = 'slow'\nseeds = 1\nmachines = [{{ name = 'idle', command = 'sleep 9' }}]\ntest.command = ['sh', '-c', '{script}']"
+        );
+        let found = run("slow.toml", text, &[("TUMULT_EXPLAIN", "1ms")]);
+        found.assert_finding("TEST", "REPLAY");
+        assert_eq!(found.report.contains("so an explanation needs TUMULT_EXPLAIN="), is_slow, "{}", found.report);
+    }
+}

@@ -20,6 +20,8 @@ use tumult_scenario::sim::RunOutcome;
 const RUNS_MIN: u32 = 4;
 /// The number of runs with which it says something.
 const USEFUL_RUNS: u32 = 30;
+/// A run whose executables cost less is never slow, however short the limit or busy the machine.
+const COST_MIN: Duration = Duration::from_secs(1);
 
 impl Diagnosis<'_> {
     /// Reports a case from a single recorded run, if it needs no explanation and that run suffices.
@@ -52,14 +54,14 @@ impl Diagnosis<'_> {
         took: Duration,
     ) -> Option<Box<Failed>> {
         let budget = self.explains.filter(|budget| *budget < took * RUNS_MIN)?;
-        if recorded.executables.launched.is_empty() || recorded.trace != case.trace || fails_in_set_up(recorded) {
+        if recorded.executables.cost < COST_MIN || recorded.trace != case.trace || fails_in_set_up(recorded) {
             return None;
         }
         let limit = TimeLimit::start(&self.determinism.subject.path, budget.saturating_sub(took), took);
         let shrink = || with_fewer_faults(self.determinism.runner, &case.config, recorded, failure, &limit);
         let (config, trace) = self.shrinks.then(shrink).flatten().unwrap_or_else(|| (case.config.clone(), case.trace));
         drop(limit);
-        let (all, minutes) = (recorded.plan.len(), (took * USEFUL_RUNS).as_secs().div_ceil(60));
+        let (all, minutes) = (recorded.plan.len(), (took * USEFUL_RUNS).as_secs() / 60 + 1);
         let left = config.plan.as_ref().map(Plan::len).filter(|left| *left < all);
         let shrunk = left.map(|left| format!("shrunk to {left} of {all} faults; ")).unwrap_or_default();
         let note = format!("{shrunk}a run takes {took:.0?}, so an explanation needs TUMULT_EXPLAIN={minutes}m");
