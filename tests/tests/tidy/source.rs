@@ -53,8 +53,8 @@ fn read(root: &Path, below: &str, files: &mut BTreeMap<String, String>) {
             }
         } else if ENDINGS.iter().any(|e| path.ends_with(e)) {
             files.insert(path, std::fs::read_to_string(entry.path()).expect("a file can be read"));
-        } else if entry.path().extension().is_some_and(|extension| extension == "png") {
-            // Pictures have no text, but documents link to them.
+        } else if [".png", ".py", ".js"].iter().any(|e| path.ends_with(e)) {
+            // No rule reads pictures and scripts, but documents link to them.
             files.insert(path, String::new());
         }
     }
