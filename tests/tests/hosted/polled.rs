@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use crate::threads::alone;
 
+/// A program that another test starts must not inherit a real socket, which would then outlive its `close`.
+const FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
+
 /// Records the states of sockets.
 struct Notes {
     epoll: RawFd,
@@ -78,7 +81,7 @@ impl Notes {
 
 fn socket(family: i32, sort: i32) -> RawFd {
     // SAFETY: the function has no precondition.
-    unsafe { libc::socket(family, sort | libc::SOCK_NONBLOCK, 0) }
+    unsafe { libc::socket(family, sort | FLAGS, 0) }
 }
 
 fn close(fd: RawFd) {
@@ -121,7 +124,7 @@ fn connect(fd: RawFd, port: u16) -> i64 {
 fn accept(fd: RawFd) -> RawFd {
     sleep(Duration::from_millis(20));
     // SAFETY: null pointers mean that the address is not requested.
-    unsafe { libc::accept4(fd, std::ptr::null_mut(), std::ptr::null_mut(), libc::SOCK_NONBLOCK) }
+    unsafe { libc::accept4(fd, std::ptr::null_mut(), std::ptr::null_mut(), FLAGS) }
 }
 
 fn linger_not(fd: RawFd) {
@@ -282,7 +285,7 @@ fn udp() -> Vec<(String, i64)> {
 fn unix_pair(sort: i32) -> [RawFd; 2] {
     let mut both = [0; 2];
     // SAFETY: the array has space for two descriptors.
-    unsafe { libc::socketpair(libc::AF_UNIX, sort | libc::SOCK_NONBLOCK, 0, both.as_mut_ptr()) };
+    unsafe { libc::socketpair(libc::AF_UNIX, sort | FLAGS, 0, both.as_mut_ptr()) };
     both
 }
 
