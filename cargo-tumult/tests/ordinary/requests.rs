@@ -96,6 +96,7 @@ fn retried_update_is_judged_by_the_data_that_it_changes() {
     let user = User::new("requests update");
     let setting = |value: &str| search_write(&user, &format!("update t set n = {value}"));
     setting("greatest(n, 1)").has(0, &["1 passed"]);
+    search_write(&user, "begin; update t set n = n + 1; commit").has(1, &["from (n=1) to (n=2)"]);
     setting("coalesce(n, 0) + 1").has(1, &["coalesce(n, 0) + 1` took effect", "from (n=1) to (n=2)"]);
 }
 
@@ -159,4 +160,15 @@ fn write_that_catches_up_after_a_late_reply_is_no_retry() {
     };
     counting(99).has(0, &["1 passed"]);
     counting(61).has(1, &["`incr n` took effect 2 times"]);
+}
+
+#[test]
+fn acknowledged_write_that_a_retry_repeats_is_a_warning_unless_it_is_idempotent() {
+    let user = User::new("requests earlier");
+    let starting_over = |write: &str| {
+        let script = format!("for attempt in 1 2; do $CLI {write} || exit 0; $CLI del cache && break; done");
+        search(&user, "--server redis --strict --allow missing-timeouts", &script)
+    };
+    starting_over("incr n").has(1, &["`incr n` was sent again, but only a later request had failed"]);
+    starting_over("set n 1").has(0, &["1 passed"]);
 }

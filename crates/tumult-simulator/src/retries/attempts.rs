@@ -32,6 +32,8 @@ pub(super) struct Attempts<'a> {
     pub(super) counts: Option<[usize; 2]>,
     /// Whether it increments a counter whose value then names a key. A repetition only skips an ID.
     pub(super) takes_id: bool,
+    /// Whether the client has got the reply to the first attempt, and repeats it only because a later request has failed.
+    pub(super) is_acknowledged: bool,
 }
 
 type Pair<'a> = [&'a Transaction<'a>; 2];
@@ -44,7 +46,7 @@ impl<'a> Traffic<'a> {
             found.retain(|transaction| {
                 transaction.has_ended()
                     && route(&exchanges[transaction.end().exchanges[0]]) == route(&run.listing.exchanges[run.disturbed])
-                    && transaction.operations().any(|operation| operation.verb != Verb::Idempotent)
+                    && may_write(transaction)
             });
             found
         });
@@ -111,6 +113,7 @@ impl<'a> Traffic<'a> {
             takes_id: group.len() == 1
                 && takes_id(retry, &self.all)
                 && self.usual.iter().any(|it| it.operations().eq(retry.operations()) && takes_id(it, &self.usual)),
+            is_acknowledged: false,
         }
     }
 
@@ -154,6 +157,11 @@ pub(super) fn times_sent(operation: &Operation, all: &[Exchange]) -> usize {
     all.iter().flat_map(Exchange::operations).filter(|other| *other == operation).count()
 }
 
+/// Returns whether a repetition can matter. One query can contain a whole transaction after its `BEGIN`.
+pub(super) fn may_write(transaction: &Transaction<'_>) -> bool {
+    transaction.operations().any(|operation| !matches!(operation.verb, Verb::Idempotent | Verb::Ping))
+}
+
 /// Returns whether an operation does more than control its transaction.
 const fn is_work(operation: &Operation) -> bool {
     matches!(operation.verb, Verb::Statement | Verb::Procedure | Verb::Other)
@@ -174,7 +182,7 @@ fn first_write(transaction: &Transaction<'_>) -> String {
     text(first.map_or(&transaction.calls[..], std::slice::from_ref))
 }
 
-fn text(calls: &[Call<'_>]) -> String {
+pub(super) fn text(calls: &[Call<'_>]) -> String {
     let parts = calls.iter().flat_map(Call::operations).flat_map(|operation| &operation.parts);
     parts.map(String::as_str).collect::<Vec<_>>().join(" ")
 }

@@ -1,14 +1,16 @@
 //! Decides whether a retry has repeated a write, by asking the server.
 //!
-//! `attempts` finds the retry of the disturbed request. For each of the two, the run is repeated twice up to an `inspection`,
-//! in which the server gets the bytes of that connection with and without the attempt, and nothing from other clients. The
-//! `difference` between its two `dump`s is the effect of that attempt alone, apart from `generated` values.
+//! `attempts` finds the retry of the disturbed request, and `earlier` the steps before it that are repeated too. For each of
+//! two attempts, the run is repeated twice up to an `inspection`, in which the server gets the bytes of that connection with
+//! and without the attempt, and nothing from other clients. The `difference` between its two `dump`s is the effect of that
+//! attempt alone, apart from `generated` values.
 //!
 //! *Must never* infer an effect from the wording of a request, or take an unknown effect for none.
 
 mod attempts;
 mod difference;
 mod dump;
+mod earlier;
 mod generated;
 mod inspection;
 
@@ -23,10 +25,11 @@ use tumult_scenario::requests::{Exchange, transactions};
 use attempts::{Attempts, Traffic, times_sent};
 use difference::Difference;
 use dump::Row;
+use earlier::Steps;
 pub(crate) use inspection::inspect;
 use inspection::{after, before};
 
-/// Returns the result for each write of the disturbed request that a run has retried.
+/// Returns the result for each write that a run has repeated because of its disturbed request.
 pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
     let all = &run.listing.exchanges;
     let disturbed = &all[run.disturbed];
@@ -35,12 +38,12 @@ pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
         let why = "requests that are encrypted, or in an unknown protocol, may have been retried";
         return Vec::from_iter((count(all) > count(run.usual)).then(|| Retry::Unchecked(why.into())));
     }
-    let traffic = Traffic::of(run);
+    let (traffic, steps) = (Traffic::of(run), Steps::of(run));
     let judge = |attempts: &Attempts<'_>| {
         judge(run, attempts)
             .unwrap_or_else(|why| Some(Retry::Unchecked(format!("`{}` was sent again, but {why}", attempts.write("")))))
     };
-    traffic.attempts(run).iter().filter_map(judge).chain(unconfirmed(run)).collect()
+    traffic.attempts(run).iter().chain(&steps.repeated(run)).filter_map(judge).chain(unconfirmed(run)).collect()
 }
 
 /// Finds a repeated command that the server may have executed without a complete reply. SQL would have been rolled back.
@@ -99,6 +102,10 @@ fn describe_repetition(
     attempts: &Attempts<'_>,
     shares_row: bool,
 ) -> Result<Option<String>, String> {
+    // A client may count or log its attempts on purpose.
+    if attempts.is_acknowledged {
+        return Err("only a later request had failed; it has changed data twice, which may be intended".into());
+    }
     let control = LazyCell::new(run.without_request);
     // A retry that reads first can write other values. It writes the same ones if the first attempt is lost.
     let is_same = attempts.is_first_among(attempts.second.iter().copied())

@@ -2,7 +2,7 @@
 
 use tumult_scenario::requests::{Exchange, Inspection, Listing};
 
-/// Returns the result for each write of the disturbed request that a run has retried.
+/// Returns the result for each write that a run has repeated because of its disturbed request.
 pub type CheckRetries = fn(&DisturbedRun<'_>) -> Vec<Retry>;
 
 /// A run in which a fault has hit the reply to a request.
