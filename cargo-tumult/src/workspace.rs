@@ -55,8 +55,8 @@ pub(crate) fn artifacts() -> Result<PathBuf, Error> {
     if let Some(out) = std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()) {
         return Ok(PathBuf::from(out));
     }
-    match Workspace::of_current_folder() {
-        Ok((workspace, _)) => Ok(workspace.artifacts()),
+    match Workspace::of_manifest(None) {
+        Ok(workspace) => Ok(workspace.artifacts()),
         Err(_) if Path::new(WITHOUT_WORKSPACE).is_dir() || cargo::is_missing() => Ok(WITHOUT_WORKSPACE.into()),
         Err(error) => Err(error),
     }
