@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
-use tumult_runner::search::census::{CRATE, Finding, Seen, Verdict};
+use tumult_runner::search::census::{CRATE, CausedFailure, Finding, Verdict};
 use tumult_runner::search::{Declaration, Progress, State, Status, Summary, command_name, problem_line};
 use tumult_runner::sections::Report;
 
@@ -35,7 +35,7 @@ pub(crate) struct Record {
     /// The remarks that the user should see although the test has passed.
     pub(crate) notes: Vec<String>,
     /// The failures that the faults of a search have caused in a plain test.
-    pub(crate) test_failures: Vec<Seen>,
+    pub(crate) test_failures: Vec<CausedFailure>,
     /// The evidence of a test in which no run has failed. The files of earlier versions have none.
     pub(crate) obligations: Option<Ledger>,
     pub(crate) judgement: Option<Judgement>,
@@ -113,7 +113,7 @@ impl Record {
             #[serde(default)]
             notes: Vec<String>,
             #[serde(default)]
-            test_failures: Vec<Seen>,
+            test_failures: Vec<CausedFailure>,
         }
         let text = fs::read_to_string(file).map_err(|e| e.to_string())?;
         let json = text.trim_start_matches('\u{feff}');

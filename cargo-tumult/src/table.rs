@@ -122,6 +122,7 @@ fn budgets(summaries: &[Record]) -> String {
 pub(crate) fn notes(summaries: &[Record]) -> String {
     let remarks = summaries.iter().flat_map(Record::remarks).map(|remark| format!("note: {remark}"));
     let lines = under_faults::failures(summaries).into_iter().chain(remarks).chain(under_faults::timeouts(summaries));
+    let lines = lines.chain(under_faults::early_ends(summaries));
     lines.chain(summaries.iter().flat_map(Record::problem_lines)).map(|line| one_line(&line) + "\n").collect()
 }
 

@@ -1,7 +1,7 @@
-//! Summarizes how plain tests have reacted to faults: their failures, and their timeouts.
+//! Summarizes how plain tests have reacted to faults: their failures, their timeouts, and the tests left out.
 
 use tumult_base::judge::Obligation;
-use tumult_runner::search::census::{FailureKind, Seen};
+use tumult_runner::search::census::{CausedFailure, FailureKind, REST_OF_SUITE};
 
 use crate::human::count;
 use crate::record::Record;
@@ -11,8 +11,8 @@ const PASSED_ON_MAX: usize = 3;
 
 /// Lists the failures that the faults of a search have caused, by location and message.
 pub(crate) fn failures(records: &[Record]) -> Vec<String> {
-    let all = Seen::grouped(records.iter().flat_map(|record| record.test_failures.clone()));
-    let (own, passed_on) = all.split_at(all.partition_point(|seen| seen.failure.kind == FailureKind::Other));
+    let all = CausedFailure::grouped(records.iter().flat_map(|record| record.test_failures.clone()));
+    let (own, passed_on) = all.split_at(all.partition_point(|it| it.failure.kind == FailureKind::Other));
     let (shown, hidden) = passed_on.split_at(passed_on.len().min(PASSED_ON_MAX));
     let mut lines = vec![];
     for (heading, part) in [("that do more than pass on", own), ("that seem to pass on", shown)] {
@@ -28,13 +28,27 @@ pub(crate) fn failures(records: &[Record]) -> Vec<String> {
     lines
 }
 
-fn describe(Seen { failure, faults, trigger, replay }: &Seen) -> [String; 3] {
+fn describe(CausedFailure { failure, faults, trigger, replay }: &CausedFailure) -> [String; 3] {
     let separator = if failure.location.is_empty() { "" } else { ": " };
     [
         format!("  {}{separator}{}", failure.location, failure.message),
         format!("    {}{} {trigger}", count(*faults, "fault"), if *faults > 1 { ", such as:" } else { ":" }),
         format!("    {replay}"),
     ]
+}
+
+/// Says how many runs have left out the rest of their suite, and with it the hangs and failures of later tests.
+pub(crate) fn early_ends(records: &[Record]) -> Option<String> {
+    let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
+    let omissions = ledgers.flat_map(|ledger| ledger.counts(Obligation::Omissions));
+    let runs: u64 = omissions.filter(|(subject, _)| *subject == REST_OF_SUITE).map(|(_, runs)| runs).sum();
+    (runs > 0).then(|| {
+        format!(
+            "note: {} left out {REST_OF_SUITE}, so a hang in a later test can be missed; \
+             `--must-pass`, or `must_pass = true` in a file, runs all tests",
+            count(runs, "run")
+        )
+    })
 }
 
 /// Returns one note for each problem with timeouts, which all tests with the same client share.

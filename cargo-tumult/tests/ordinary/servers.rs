@@ -62,6 +62,8 @@ fn absent_server_is_named() {
     test(&user, "--seeds 1 --strict skips").has(1, &["may skip its work; add `--server redis`"]);
     test(&user, "--seeds 1 --strict skips --server redis").has(0, &["1 passed"]);
     test(&user, "skips --server reddis").has(1, &["invalid `--server reddis`: expected one of postgres"]);
+    user.run("cargo tumult exec --seeds 1 -- redis-cli -s /nonexistent/docker.sock ping")
+        .has(1, &["MISSING perhaps Docker"]);
     user.run("t=$(command -v tumult); PATH= $t exec --server redis /bin/true").has(1, &["apt install redis-server"]);
 }
 

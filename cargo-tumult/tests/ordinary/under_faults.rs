@@ -62,5 +62,5 @@ def test_last():
     std::fs::write(user.0.join("test_suite.py"), suite).unwrap();
     let python = "$(readlink $(command -v python-with-drivers))";
     user.run(&format!(r#"cd "$OWN" && cargo tumult exec --server redis --search requests -- {python} -m pytest -q"#))
-        .has(0, &["1 passed", "test_suite.py:5: assert 2 == 1"]);
+        .has(0, &["1 passed", "test_suite.py:5: assert 2 == 1", "runs left out the rest of the suite"]);
 }

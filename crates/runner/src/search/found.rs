@@ -39,7 +39,7 @@ pub struct Found {
     /// Remarks, such as the pinned runs that pass.
     pub(crate) notes: Vec<String>,
     /// The failures that the faults of the search have caused in a plain test.
-    pub(crate) seen: Vec<super::census::Seen>,
+    pub(crate) test_failures: Vec<super::census::CausedFailure>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
@@ -118,7 +118,7 @@ impl Found {
             tolerated: None,
             crash_states: None,
             notes: vec![],
-            seen: vec![],
+            test_failures: vec![],
             isolated: None,
         }
     }

@@ -299,7 +299,7 @@ impl Search {
             tolerated: None,
             crash_states: None,
             notes,
-            seen: vec![],
+            test_failures: vec![],
             isolated: None,
         }
     }

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::artifacts;
-use super::census::{Seen, Verdict};
+use super::census::{CausedFailure, Verdict};
 use super::mode::State;
 use super::seeds::Shard;
 use super::subject::Subject;
@@ -95,7 +95,7 @@ pub(super) struct Extras<'a> {
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     pub(super) notes: &'a [String],
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    pub(super) test_failures: &'a [Seen],
+    pub(super) test_failures: &'a [CausedFailure],
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) declaration: Option<Declaration>,
     /// The number of seeds that did not run because the time budget ended the search.

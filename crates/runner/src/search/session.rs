@@ -226,7 +226,7 @@ impl Session {
             progress,
             counts_runs,
             notes: &found.notes,
-            test_failures: &found.seen,
+            test_failures: &found.test_failures,
             ..judged
         };
         let written = self.write_results(&summary, &extras, evidence);

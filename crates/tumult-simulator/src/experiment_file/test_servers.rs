@@ -96,7 +96,7 @@ impl TestServers {
         }
         let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
-        Ok(Self { variables, ..Self::of(definition, origin) })
+        Ok(Self::of(definition, origin, variables))
     }
 
     /// Reads an experiment file, whose clients and searches the test replaces.
@@ -117,12 +117,13 @@ impl TestServers {
                 .map_err(|problem| format!("invalid server fault `{fault}`: {problem}"))?;
             definition.faults.push(fault.clone());
         }
-        Ok(Self { is_deployment: true, ..Self::of(definition, shown.to_owned()) })
+        let variables = variables(&definition, &[]);
+        Ok(Self { is_deployment: true, ..Self::of(definition, shown.to_owned(), variables) })
     }
 
     /// Invariants need a static definition, and this process has only one.
-    fn of(mut definition: Definition, origin: String) -> Self {
-        let (secrets, variables) = (Secrets::of(&mut definition), variables(&definition, &[]));
+    fn of(mut definition: Definition, origin: String, variables: BTreeMap<String, String>) -> Self {
+        let secrets = Secrets::of(&mut definition);
         Self {
             definition: Box::leak(Box::new(definition)),
             origin: origin.leak(),

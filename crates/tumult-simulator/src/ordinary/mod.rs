@@ -164,7 +164,12 @@ fn missing_servers(seen: &Observation) -> Vec<String> {
         let option = option_for(*port).unwrap_or_else(|| format!("--server KIND://localhost:{port}"));
         format!("a server at port {port} of localhost: `{option}` starts one in the simulation")
     };
-    seen.unserved_ports.range(..FIRST_EPHEMERAL).take(PATHS_MAX).map(describe).collect()
+    let docker = seen.message.to_ascii_lowercase().contains("docker").then(|| {
+        "perhaps Docker, which the simulation lacks: start a server with `--server`, and let the test use its variable, \
+         such as DATABASE_URL, instead of a container"
+            .to_owned()
+    });
+    seen.unserved_ports.range(..FIRST_EPHEMERAL).take(PATHS_MAX).map(describe).chain(docker).collect()
 }
 
 /// Describes the variables and the paths that only the real machine has.

@@ -5,7 +5,7 @@ mod output;
 
 use std::path::Path;
 
-use tumult_runner::search::census::{FAILED_TEST, PLAIN_TEST, PlainTest};
+use tumult_runner::search::census::{FAILED_TEST, PLAIN_TEST, PlainTestSettings};
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Cause, Failure, Sim};
 
@@ -14,8 +14,13 @@ const AFTER_MESSAGE: [&str; 6] =
     ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
 
 /// Tells the searches of this process that they have a plain test.
-pub(crate) fn announce(must_pass: bool, has_deployment: bool) {
-    PLAIN_TEST.get_or_init(|| PlainTest { check_retries: crate::retries::check, must_pass, has_deployment });
+pub(crate) fn announce(must_pass: bool, has_deployment: bool, has_phases: bool) {
+    PLAIN_TEST.get_or_init(|| PlainTestSettings {
+        check_retries: crate::retries::check,
+        must_pass,
+        has_deployment,
+        has_phases,
+    });
 }
 
 /// Recognizes a command line whose suite a search can end early.

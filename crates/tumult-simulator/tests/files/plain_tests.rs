@@ -44,7 +44,9 @@ fn search_lists_the_failures_of_a_test_unless_it_must_pass() {
     listed.assert_finding("", "");
     let summary = fs::read_to_string(listed.folder.join("out/experiment-files/store/summary.json")).unwrap();
     assert!(summary.contains("test_failures") && summary.contains("connection lost"), "{summary}");
-    run("must_pass = true").assert_finding("TEST", "item is missing");
+    let failed = run("must_pass = true");
+    failed.assert_finding("TEST", "item is missing");
+    assert!(!failed.report.contains("limits delays"), "{}", failed.report);
 }
 
 #[test]

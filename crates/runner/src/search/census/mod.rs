@@ -5,7 +5,10 @@ mod ending;
 #[cfg(feature = "executables")]
 mod runs;
 
-pub use super::exhaust::{CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTest, Retry, Seen};
+pub use super::exhaust::{
+    CausedFailure, CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE,
+    Retry,
+};
 pub use ending::Ending;
 #[cfg(feature = "executables")]
 pub use runs::{Census, Observation, Settings, Workers};

@@ -15,12 +15,12 @@
 //! of the same test program has run ([`progress`]).
 
 mod bounds;
+mod caused_failure;
 #[cfg(feature = "executables")]
 pub(super) mod crash_causes;
 mod crash_points;
 mod progress;
 mod requests;
-mod seen;
 mod step;
 mod symmetry;
 mod walk;
@@ -35,11 +35,13 @@ use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
 pub(super) use bounds::{Bounds, CompleteBounds};
+pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
 use progress::Progress;
-pub use requests::{CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTest, Retry};
+pub use requests::{
+    CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
+};
 pub(super) use requests::{Comparison, describe_disturbances};
-pub use seen::Seen;
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::time::Instant;
 
 use super::progress::Progress;
-use super::{End, Seen, declared_faults, plain};
+use super::{CausedFailure, End, declared_faults, plain};
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
@@ -39,7 +39,7 @@ pub(super) struct Walk<'a> {
     /// The run without a fault has the number 0, and the others follow in the order of the `trials`.
     pub(super) digests: Vec<(u64, RunDigest)>,
     trials: Vec<Trial>,
-    seen: Vec<Seen>,
+    test_failures: Vec<CausedFailure>,
     /// Number of points whose faults were all tried, and of all points.
     pub(super) done: usize,
     total: usize,
@@ -66,7 +66,17 @@ impl<'a> Walk<'a> {
         let identity = format!("{} {seed} {schedule} {models:?} {:?}", search.subject.id, search.bounds);
         let progress = Progress::new(search.folder.as_deref(), &identity, &first, unit, begun);
         let digests = vec![(0, search.digest(0, config, first))];
-        Self { search, runner, progress, digests, trials: vec![], seen: vec![], done: 0, total: 0, can_resume: false }
+        Self {
+            search,
+            runner,
+            progress,
+            digests,
+            trials: vec![],
+            test_failures: vec![],
+            done: 0,
+            total: 0,
+            can_resume: false,
+        }
     }
 
     /// Tries as many faults at each point as its entry of `counts` says, unless the first run has failed. A further round has
@@ -114,7 +124,8 @@ impl<'a> Walk<'a> {
                 let trial = self.trials[number as usize - 1];
                 followed.push((trial, result));
                 let failure = digest.test_failure.as_deref().cloned();
-                self.seen.extend(failure.map(|failure| Seen::of(failure, &self.search.subject, &config_of(trial))));
+                self.test_failures
+                    .extend(failure.map(|failure| CausedFailure::of(failure, &self.search.subject, &config_of(trial))));
                 self.digests.push((number, digest));
             }
             self.done = self.trials.get(complete - 1).map_or(point + 1, |(unfinished, _)| *unfinished);
@@ -135,6 +146,12 @@ impl<'a> Walk<'a> {
         (if has_failed { End::Failed } else { End::Passed }, followed)
     }
 
+    /// Returns the point of each fault that was tried although the walk has not finished that point.
+    pub(super) fn unfinished_points(&self) -> impl Iterator<Item = usize> {
+        let points = self.digests[1..].iter().map(|(number, _)| self.trials[*number as usize - 1].0);
+        points.filter(|point| *point >= self.done)
+    }
+
     /// Returns the runs that have failed with a fault of the search.
     pub(super) fn failures(&self) -> impl Iterator<Item = (Trial, &RunDigest)> {
         let failed = self.digests[1..].iter().filter(|(_, run)| run.failure.is_some());
@@ -143,11 +160,11 @@ impl<'a> Walk<'a> {
 
     /// Reports the first failure with the `note`, or else prints the note of a search that has passed.
     pub(super) fn conclude(self, end: End, note: &str, begun: Instant) -> Found {
-        let Self { search, runner, progress, digests, seen, done, total, can_resume, .. } = self;
+        let Self { search, runner, progress, digests, test_failures, done, total, can_resume, .. } = self;
         let mut one = Search { cases: Cases::Given(vec![search.only_case().0]), ..search.clone() };
         one.warnings.extend((end == End::Failed).then(|| note.to_owned()));
         let mut found = one.conclude(runner, &digests, None, begun.elapsed());
-        found.seen = Seen::grouped(seen);
+        found.test_failures = CausedFailure::grouped(test_failures);
         // A run that passed may turn out to be nondeterministic. Then nothing is known.
         if found.failure().is_some() {
             return found;

@@ -398,7 +398,7 @@ impl<'a> Census<'a> {
         let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
         let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
         let counts_runs = self.session.counts_runs();
-        let test_failures = found.map_or(&[][..], |found| &found.seen);
+        let test_failures = found.map_or(&[][..], |found| &found.test_failures);
         let extras =
             Extras { verdict: Some(verdict), test_failures, counts_runs, notes: &notes, failure: report, ..judged };
         let report = report.map(|report| visible(&report.to_string()));

@@ -97,7 +97,8 @@ impl Census<'_> {
         let first = self.digests.iter().find_map(|(_, run)| run.config.as_ref().zip(run.failure.as_ref()));
         let run = first.and_then(|(config, failure)| observed_run(&self.runner, config, Some(&failure.signature())));
         let run = run.unwrap_or_default();
-        Observation { unserved_ports: run.unserved_ports.clone(), steps: Threads::new(run, true).steps }
+        let message = run.test.failure.as_ref().map(|failure| failure.message.clone()).unwrap_or_default();
+        Observation { unserved_ports: run.unserved_ports.clone(), message, steps: Threads::new(run, true).steps }
     }
 }
 
@@ -107,6 +108,8 @@ pub struct Observation {
     steps: Vec<Step>,
     /// The ports of its loopback at which it has found no server.
     pub unserved_ports: BTreeSet<u16>,
+    /// The reason for its failure, in the words of the test.
+    pub message: String,
 }
 
 impl Observation {

@@ -25,7 +25,7 @@ pub(in crate::search) fn describe_disturbances(run: &RunOutcome) -> Vec<String> 
     if let Some((index, outcome)) = run.listing.disturbed.zip(run.listing.fault.as_ref().filter(|it| it.is_met())) {
         let (disturbed, later) = (&run.listing.exchanges[index], &run.listing.exchanges[index + 1..]);
         let line = |label: &str, it: &Exchange| {
-            let reply = main_reply(it).map(|it| format!("; the server sends {}", shortened(&it.text, REPLY_MAX)));
+            let reply = main_reply(it).map(|it| format!("; server: {}", shortened(&it.text, REPLY_MAX)));
             format!("{label:7} {}   ({}{})", describe(run, it), it.sent, reply.unwrap_or_default())
         };
         lines.extend([format!("fault   {}", describe_fault(outcome, disturbed, run)), line("at", disturbed)]);

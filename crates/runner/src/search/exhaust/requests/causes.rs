@@ -2,7 +2,7 @@
 
 use super::comparison::{failed_test, is_duplicate};
 use super::disturbances::{Disturbance, Place};
-use crate::search::exhaust::seen::are_alike;
+use crate::search::exhaust::caused_failure::are_alike;
 use crate::search::main_loop::RunDigest;
 use crate::search::subject::Subject;
 use crate::search::token::Token;

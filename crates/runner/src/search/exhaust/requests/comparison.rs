@@ -32,25 +32,30 @@ const SHOWN: usize = 100;
 /// The ID and the title of the failure of a test that has not panicked.
 pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
 
+/// The subject of the omission in each run whose suite has ended early.
+pub const REST_OF_SUITE: &str = "the rest of the suite, once a test has passed after the fault";
+
 /// Set if this process is a part of the command, and runs a plain test: by `test`, by `exec`, or in an experiment file.
-pub static PLAIN_TEST: OnceLock<PlainTest> = OnceLock::new();
+pub static PLAIN_TEST: OnceLock<PlainTestSettings> = OnceLock::new();
 
 /// The settings of the searches with a plain test.
 #[derive(Clone, Copy, Debug)]
-pub struct PlainTest {
+pub struct PlainTestSettings {
     /// Checks the retries in a disturbed run.
     pub check_retries: CheckRetries,
     /// Whether the test must pass despite their faults.
     pub must_pass: bool,
     /// Whether an experiment file has declared its machines, which then get all faults.
     pub has_deployment: bool,
+    /// Whether that file has phases, whose end lifts the faults.
+    pub has_phases: bool,
 }
 
 #[derive(Debug)]
 pub(in crate::search) struct Comparison {
     /// The undisturbed runs, by their seeds. A replay or a pin makes its own.
     usual: Mutex<BTreeMap<Seed, Arc<Undisturbed>>>,
-    test: &'static PlainTest,
+    test: &'static PlainTestSettings,
 }
 
 #[derive(Debug, Default)]
@@ -70,7 +75,7 @@ struct Violation {
 }
 
 impl Comparison {
-    pub(in crate::search) fn new(test: &'static PlainTest) -> Self {
+    pub(in crate::search) fn new(test: &'static PlainTestSettings) -> Self {
         Self { usual: Mutex::default(), test }
     }
 
@@ -98,17 +103,20 @@ impl Comparison {
                 format!("the run with `{} {}` could not be checked, because of {what}", fault.when, fault.what)
             });
         }
+        if run.executables.test.is_interrupted {
+            run.ledger.meet(Obligation::Omissions, REST_OF_SUITE, 1);
+        }
         let usual = self.undisturbed(runner, config);
         if let Some(disturbed) = run.listing.disturbed {
             run.ledger.meet(Obligation::Effects, &fault.what.kind().to_string(), 1);
             if loses_reply(fault, run, disturbed) {
                 let has_failed = own.is_some() || run.executables.test.failure.is_some();
-                self.compare((runner, config), run, (fault, disturbed), has_failed);
+                self.compare((runner, config), (run, &usual), (fault, disturbed), has_failed);
             }
         } else {
             record_omission(&mut run.ledger, fault);
         }
-        if let Some(own) = own.filter(|own| counts(own, fault, run, &usual)) {
+        if let Some(own) = own.filter(|own| record_own_failure(own, fault, run, &usual)) {
             run.failure.get_or_insert(own);
         }
         if run.failure.is_some() {
@@ -122,11 +130,11 @@ impl Comparison {
     fn compare(
         &self,
         (runner, config): (&Runner<'_>, &SimConfig),
-        run: &mut RunOutcome,
+        (run, usual): (&mut RunOutcome, &Arc<Undisturbed>),
         (fault, disturbed): (&PlannedFault, usize),
         has_failed: bool,
     ) {
-        let (mut usual, test) = (self.undisturbed(runner, config), &run.executables.test);
+        let (mut usual, test) = (Arc::clone(usual), &run.executables.test);
         if let Some((end, _)) = test.results.last().filter(|_| test.is_interrupted) {
             usual = usual.of_first(test.results.len()).into();
             let len = run.listing.exchanges.partition_point(|it| it.sent < *end);
@@ -159,9 +167,12 @@ impl Comparison {
 }
 
 /// Records the failure or the hang of a test, and returns whether it fails the run.
-fn counts(own: &Failure, fault: &PlannedFault, run: &mut RunOutcome, usual: &Undisturbed) -> bool {
+fn record_own_failure(own: &Failure, fault: &PlannedFault, run: &mut RunOutcome, usual: &Undisturbed) -> bool {
     if matches!(own.cause, Cause::TimeLimit { .. }) && run.ended_at < usual.ended_at + LONG {
-        let why = || "the test has reached its limit before a long delay could end; set a longer timeout".into();
+        let why = || {
+            let at = run.ended_at;
+            format!("at {at}, the test has counted as hung before a long delay could end; set a longer `timeout`")
+        };
         run.ledger.miss(Obligation::Search, "long", &why);
         return false;
     }

@@ -25,9 +25,9 @@ use crate::search::runner::Runner;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
-pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTest};
+pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests};
-use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
+use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions, end_of_delays};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
@@ -137,7 +137,9 @@ impl Search {
         let count = |places: &[Place], is_pair: bool| -> usize {
             places.iter().filter(|it| it.follows.is_some() == is_pair).map(|it| it.disturbances.len()).sum()
         };
-        let share = |is_pair| match (count(&places.0[..walk.done], is_pair), count(&places.0, is_pair)) {
+        let begun = |is_pair| walk.unfinished_points().filter(|it| places.0[*it].follows.is_some() == is_pair).count();
+        let tried = |is_pair| count(&places.0[..walk.done], is_pair) + begun(is_pair);
+        let share = |is_pair| match (tried(is_pair), count(&places.0, is_pair)) {
             (done, all) if done < all => format!("{done} of {all}"),
             (_, all) => all.to_string(),
         };
@@ -186,7 +188,7 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec
 
 /// Describes the `places` at requests, the number of suspension points, and the limits of the search.
 fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize) -> String {
-    let left = |it: &Place| Some(requests.run.listing.ends_at?.saturating_since(it.request_at?));
+    let left = |it: &Place| Some(end_of_delays(requests.run)?.saturating_since(it.request_at?));
     let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
     let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
     let parts = [

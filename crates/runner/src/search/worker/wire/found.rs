@@ -115,7 +115,7 @@ impl FoundWire {
             tolerated: self.tolerated,
             crash_states: self.crash_states,
             notes: self.notes,
-            seen: vec![],
+            test_failures: vec![],
             isolated: None,
         }
     }

@@ -1,4 +1,4 @@
-//! [`Seen`]: the failures that the faults of a search have caused in a plain test.
+//! [`CausedFailure`]: the failures that the faults of a search have caused in a plain test.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ use tumult_scenario::sim::SimConfig;
 
 /// The failures with one location and one message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct CausedFailure {
     /// The first of them.
     #[serde(flatten)]
     pub failure: TestFailure,
@@ -22,7 +22,7 @@ pub struct Seen {
     pub replay: String,
 }
 
-impl Seen {
+impl CausedFailure {
     pub(super) fn of(failure: TestFailure, subject: &Subject, config: &SimConfig) -> Self {
         let fault = config.plan.iter().flatten().last().expect("the search has added a fault");
         let token = Token { is_unexplained: true, must_pass: true, ..Token::of(&subject.id, config) };
@@ -33,10 +33,10 @@ impl Seen {
     /// Joins the failures that differ only in their values, and puts the most interesting first.
     pub fn grouped(all: impl IntoIterator<Item = Self>) -> Vec<Self> {
         let mut groups: Vec<Self> = vec![];
-        for seen in all {
-            match groups.iter_mut().find(|group| are_alike(&group.failure, &seen.failure)) {
-                Some(group) => group.faults = group.faults.saturating_add(seen.faults),
-                None => groups.push(seen),
+        for caused in all {
+            match groups.iter_mut().find(|group| are_alike(&group.failure, &caused.failure)) {
+                Some(group) => group.faults = group.faults.saturating_add(caused.faults),
+                None => groups.push(caused),
             }
         }
         groups.sort_by_key(|group| group.failure.kind);
