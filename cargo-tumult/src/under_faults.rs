@@ -40,8 +40,7 @@ fn describe(CausedFailure { failure, faults, trigger, replay }: &CausedFailure) 
 /// Says how many runs have left out the rest of their suite, and with it the hangs and failures of later tests.
 pub(crate) fn early_ends(records: &[Record]) -> Option<String> {
     let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
-    let omissions = ledgers.flat_map(|ledger| ledger.counts(Obligation::Omissions));
-    let runs: u64 = omissions.filter(|(subject, _)| *subject == REST_OF_SUITE).map(|(_, runs)| runs).sum();
+    let runs: u64 = ledgers.flat_map(|ledger| ledger.counts(Obligation::EarlyEnds)).map(|(_, runs)| runs).sum();
     (runs > 0).then(|| {
         format!(
             "note: {} left out {REST_OF_SUITE}, so a hang in a later test can be missed; \

@@ -8,7 +8,7 @@ const ITEMS_MAX: usize = 6;
 /// Describes a ledger, and the problems that its test has `allowed`.
 pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
     let total = |obligation| ledger.counts(obligation).fold(0, |sum: u64, (_, met)| sum.saturating_add(met));
-    let subjects = |obligation| ledger.counts(obligation).map(|(subject, _)| subject.to_owned()).collect();
+    let subjects = |obligation| ledger.counts(obligation).map(|(subject, _)| subject.to_owned()).collect::<Vec<_>>();
     let faults = ledger.counts(Obligation::Effects).map(|(kind, count)| format!("{count} {kind}")).collect();
     let (checks, operations) = (total(Obligation::Check), total(Obligation::Operation));
     let (under_faults, retries) = (total(Obligation::OperationsUnderFaults), total(Obligation::Retry));
@@ -33,7 +33,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         list("unfinished clients", subjects(Obligation::UnfinishedClients)),
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),
-        list("not explored", subjects(Obligation::Omissions)),
+        list("not explored", [subjects(Obligation::Omissions), subjects(Obligation::EarlyEnds)].concat()),
         list("tokio had one thread and a fixed task order in", subjects(Obligation::SingleThreads)),
         list("allowed", allowed.iter().map(first_line).collect()),
     ];

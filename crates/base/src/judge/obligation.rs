@@ -169,6 +169,8 @@ obligations! {
     Refusals => Counted, None;
     /// The behaviour that the test could have explored.
     Omissions => Counted, None;
+    /// The runs of a search that have ended a suite early.
+    EarlyEnds => Counted, None;
     /// The processes whose tokio runtime has one thread.
     SingleThreads => Counted, None;
 }

@@ -42,7 +42,7 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
     let definition: &Definition = Box::leak(Box::new(definition));
     let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
     secrets.hide(declaration);
-    definition.test.iter().for_each(|test| plain_test::announce(test.must_pass, true, definition.has_phases()));
+    definition.test.iter().for_each(|test| plain_test::announce(test.must_pass, true));
     let (file, orphans) = (declaration.file, orphans_in(&folder));
     let conclude = |result: std::thread::Result<()>, sim: &Sim| {
         missing::add_hints(sim, definition, &folder);

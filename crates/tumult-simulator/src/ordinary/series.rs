@@ -22,7 +22,7 @@ pub(crate) fn run(first: &str) -> Result<Ended, String> {
     if let Some(search) = &request.crash {
         return crash::search(search, &request, &machine.ordinary).map(|it| it.map_or(Ended::Incomplete, Ended::from));
     }
-    crate::plain_test::announce(request.must_pass, request.has_deployment(), false);
+    crate::plain_test::announce(request.must_pass, request.has_deployment());
     let workers = Workers::default();
     loop {
         let ended = run_test(&request, machine, &workers)?;

@@ -14,13 +14,8 @@ const AFTER_MESSAGE: [&str; 6] =
     ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
 
 /// Tells the searches of this process that they have a plain test.
-pub(crate) fn announce(must_pass: bool, has_deployment: bool, has_phases: bool) {
-    PLAIN_TEST.get_or_init(|| PlainTestSettings {
-        check_retries: crate::retries::check,
-        must_pass,
-        has_deployment,
-        has_phases,
-    });
+pub(crate) fn announce(must_pass: bool, has_deployment: bool) {
+    PLAIN_TEST.get_or_init(|| PlainTestSettings { check_retries: crate::retries::check, must_pass, has_deployment });
 }
 
 /// Recognizes a command line whose suite a search can end early.

@@ -94,7 +94,6 @@ impl<'a> Traffic<'a> {
     /// Joins a `group` of all `pairs`.
     fn joined<'s>(&'s self, run: &DisturbedRun<'_>, group: &[Pair<'s>], pairs: &[Pair<'s>]) -> Attempts<'s> {
         let ([first, _], [_, retry]) = (group[0], group[group.len() - 1]);
-        let sent = |call: &Call<'_>| run.listing.exchanges[call.exchanges[1]].sent;
         let of_connection = self.all.iter().filter(|other| other.connection == retry.connection);
         let mut calls = of_connection.flat_map(|other| &other.calls).filter(|call| call.exchanges[0] > run.disturbed);
         let counts_by = |is_like: fn(&Transaction<'_>, &Transaction<'_>) -> bool| {
@@ -106,7 +105,7 @@ impl<'a> Traffic<'a> {
             first: group.iter().map(|[first, _]| *first).collect(),
             second: group.iter().map(|[_, second]| *second).collect(),
             restart: calls.next().expect("the retry has a call"),
-            period: sent(retry.end()) - sent(&first.calls[0]),
+            period: period(run, first, retry),
             counts: counts_by(|one, other| one.operations().eq(other.operations()))
                 .or_else(|| counts_by(has_kinds_of))
                 .or_else(|| counts_by(|one, other| opening(one) == opening(other))),
@@ -121,6 +120,12 @@ impl<'a> Traffic<'a> {
     fn count(&self, is_counted: impl Fn(&Transaction<'_>) -> bool) -> [usize; 2] {
         [&self.usual, &self.all].map(|all| all.iter().filter(|transaction| is_counted(transaction)).count())
     }
+}
+
+/// Returns the time from the first call of the `first` attempt to the last call of its `retry`.
+pub(super) fn period(run: &DisturbedRun<'_>, first: &Transaction<'_>, retry: &Transaction<'_>) -> Duration {
+    let sent = |call: &Call<'_>| run.listing.exchanges[call.exchanges[1]].sent;
+    sent(retry.end()) - sent(&first.calls[0])
 }
 
 impl Attempts<'_> {

@@ -3,9 +3,9 @@
 use tumult_base::message::Verb;
 use tumult_runner::search::census::DisturbedRun;
 use tumult_scenario::fault::What;
-use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
+use tumult_scenario::requests::{Exchange, Transaction, transactions};
 
-use super::attempts::{Attempts, may_write, text};
+use super::attempts::{Attempts, may_write, period, text};
 use super::generated::Masked;
 
 /// The transactions of the disturbed request's sender with all servers, in their order.
@@ -22,7 +22,9 @@ struct Step<'a> {
 }
 
 impl<'a> Steps<'a> {
-    pub(super) fn of(run: &DisturbedRun<'a>) -> Self {
+    /// Returns `None` unless the connection has broken. After a reply that is merely late, a periodic job also has one round more.
+    pub(super) fn of(run: &DisturbedRun<'a>) -> Option<Self> {
+        let What::Disconnect(_) = run.listing.fault.as_ref()?.fault.what else { return None };
         let sender = run.listing.exchanges[run.disturbed].sender;
         let [all, usual] = [&run.listing.exchanges[..], run.usual].map(|exchanges| {
             let step = |transaction: Transaction<'a>| {
@@ -35,15 +37,11 @@ impl<'a> Steps<'a> {
             };
             transactions(exchanges).into_iter().filter_map(step).collect()
         });
-        Self { all, usual }
+        Some(Self { all, usual })
     }
 
     /// Returns the steps just before the disturbed request that occur once more than usual, between it and its retry.
     pub(super) fn repeated(&self, run: &DisturbedRun<'_>) -> Vec<Attempts<'_>> {
-        // After a reply that is merely late, a periodic job also has one round more.
-        if !run.listing.fault.as_ref().is_some_and(|outcome| matches!(outcome.fault.what, What::Disconnect(_))) {
-            return vec![];
-        }
         let (before, rest) = self.all.split_at(self.all.partition_point(|step| step.last_exchange() < run.disturbed));
         let after = &rest[rest.partition_point(|step| step.last_exchange() == run.disturbed)..];
         let Some(disturbed) = rest.first().filter(|step| step.last_exchange() == run.disturbed) else { return vec![] };
@@ -67,12 +65,11 @@ impl Step<'_> {
 }
 
 fn attempts<'a>(run: &DisturbedRun<'_>, first: &'a Transaction<'a>, second: &'a Transaction<'a>) -> Attempts<'a> {
-    let sent = |call: &Call<'_>| run.listing.exchanges[call.exchanges[1]].sent;
     Attempts {
         first: vec![first],
         second: vec![second],
         restart: &second.calls[0],
-        period: sent(second.end()) - sent(&first.calls[0]),
+        period: period(run, first, second),
         counts: None,
         takes_id: false,
         is_acknowledged: true,

@@ -43,7 +43,8 @@ pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
         judge(run, attempts)
             .unwrap_or_else(|why| Some(Retry::Unchecked(format!("`{}` was sent again, but {why}", attempts.write("")))))
     };
-    traffic.attempts(run).iter().chain(&steps.repeated(run)).filter_map(judge).chain(unconfirmed(run)).collect()
+    let earlier = steps.as_ref().map(|steps| steps.repeated(run)).unwrap_or_default();
+    traffic.attempts(run).iter().chain(&earlier).filter_map(judge).chain(unconfirmed(run)).collect()
 }
 
 /// Finds a repeated command that the server may have executed without a complete reply. SQL would have been rolled back.

@@ -32,7 +32,7 @@ const SHOWN: usize = 100;
 /// The ID and the title of the failure of a test that has not panicked.
 pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
 
-/// The subject of the omission in each run whose suite has ended early.
+/// Describes the part that a run has left out if its suite has ended early.
 pub const REST_OF_SUITE: &str = "the rest of the suite, once a test has passed after the fault";
 
 /// Set if this process is a part of the command, and runs a plain test: by `test`, by `exec`, or in an experiment file.
@@ -47,8 +47,6 @@ pub struct PlainTestSettings {
     pub must_pass: bool,
     /// Whether an experiment file has declared its machines, which then get all faults.
     pub has_deployment: bool,
-    /// Whether that file has phases, whose end lifts the faults.
-    pub has_phases: bool,
 }
 
 #[derive(Debug)]
@@ -104,7 +102,7 @@ impl Comparison {
             });
         }
         if run.executables.test.is_interrupted {
-            run.ledger.meet(Obligation::Omissions, REST_OF_SUITE, 1);
+            run.ledger.meet(Obligation::EarlyEnds, REST_OF_SUITE, 1);
         }
         let usual = self.undisturbed(runner, config);
         if let Some(disturbed) = run.listing.disturbed {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::comparison::PLAIN_TEST;
 use super::distinct::{Moment, Request, Requests, describe};
 use super::shape::{ends_session, only_prepares};
 use crate::search::exhaust::walk::Trial;
@@ -80,11 +79,6 @@ pub(super) fn at_requests<'a>(
     chosen.filter(|it| !ends_session(it.exchange)).map(place).filter(|it| !it.disturbances.is_empty()).collect()
 }
 
-/// Returns the time at which the faults of a run are lifted. Without phases, that waits for the end of a plain test.
-pub(super) fn end_of_delays(run: &RunOutcome) -> Option<Time> {
-    run.listing.ends_at.filter(|_| PLAIN_TEST.get().is_none_or(|test| test.has_phases))
-}
-
 /// Returns the words, the moment, the effect and the duration of each fault for a request.
 fn faults(
     requests: &Requests<'_>,
@@ -93,7 +87,7 @@ fn faults(
 ) -> Vec<(&'static str, Moment, What, Option<Duration>)> {
     let (run, exchange) = (requests.run, request.exchange);
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| move || requests.name(it));
-    let end = end_of_delays(run).unwrap_or(Time::MAX);
+    let end = run.listing.ends_at.unwrap_or(Time::MAX);
     let has_reply = request.is_answered;
     let (before, after) = (Moment::Request, if has_reply { Moment::Reply } else { Moment::Request });
 

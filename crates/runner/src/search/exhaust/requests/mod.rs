@@ -27,7 +27,7 @@ use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests};
-use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions, end_of_delays};
+use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
@@ -188,7 +188,7 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec
 
 /// Describes the `places` at requests, the number of suspension points, and the limits of the search.
 fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize) -> String {
-    let left = |it: &Place| Some(end_of_delays(requests.run)?.saturating_since(it.request_at?));
+    let left = |it: &Place| Some(requests.run.listing.ends_at?.saturating_since(it.request_at?));
     let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
     let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
     let parts = [
