@@ -41,8 +41,9 @@ pub(super) fn last(output: &VecDeque<Line>) -> Vec<Line> {
         FAILED_TESTS.iter().any(|start| line.text.trim_start().starts_with(start)) && !line.text.contains(" # ")
     };
     let test = all.iter().position(fails_test).map_or(0..0, |first| first..first + FAILED_TEST_LINES);
-    // Node lists the fields of an error below its stack, on hundreds of indented lines.
-    let is_at_end = |at: &usize| all[*at..].iter().filter(|line| !line.text.starts_with(' ')).count() <= LAST_LINES;
+    // Node lists the fields of an error below its stack, on hundreds of indented lines, and SQLAlchemy its statement.
+    let is_at_end =
+        |at: &usize| all[*at..].iter().filter(|line| !line.text.starts_with([' ', '\t'])).count() <= LAST_LINES;
     let stacks: Vec<usize> = (0..all.len()).filter(|at| all[*at].has_frames() && is_at_end(at)).collect();
     let recent = all.len().saturating_sub(if stacks.is_empty() { LAST_LINES } else { RECENT_LINES });
     let stacks = &stacks[stacks.len().saturating_sub(STACKS_MAX)..];
@@ -122,6 +123,8 @@ mod tests {
     fn stack_or_failed_test_is_not_displaced_by_later_lines() {
         let before_more = |lines: &[&str]| texts(last(&output(&[&["start"], lines, &["  more"; 20]].concat())));
         assert_eq!(before_more(&["Error: gone", "    at a.js:1"])[..3], ["Error: gone", "  at a.js:1", "  more"]);
+        let statement = [&["  File \"a.py\", line 1, in f", "Error: exists"][..], &["\tid INTEGER,"; 20]].concat();
+        assert_eq!(before_more(&statement)[0], "Error: exists");
         assert_eq!(before_more(&["  not ok 2 - adds"])[0], "  not ok 2 - adds");
         assert_eq!(before_more(&["not ok 2 # SKIP"]), ["  more"; LAST_LINES]);
     }
