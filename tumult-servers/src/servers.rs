@@ -76,7 +76,9 @@ impl Node {
             is_host_name(name),
             "invalid server name `{name}`: it is the host name, so expected a letter and then letters, digits or `-`"
         );
-        Self { name: name.into(), process: sim.process(name, command), endpoint }
+        let process = sim.process(name, command);
+        sim.spare_startup(process);
+        Self { name: name.into(), process, endpoint }
     }
 
     /// Returns the name of the process, which is also its host name.

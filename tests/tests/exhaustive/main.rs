@@ -17,6 +17,7 @@ mod requests;
 mod retrying_broadcast;
 mod settings;
 mod simple_broadcast;
+mod startup;
 mod three_phase_commit;
 mod transfer;
 mod two_phase_commit;

@@ -78,6 +78,7 @@ pub(super) fn declare_processes<S: Script>(
 
     let for_setup = Rc::clone(&driver);
     let setup = sim.process(&names[workload.clients], process_for(target, move || for_setup.set_up()));
+    sim.spare_startup(setup);
     sim.ready_when(setup, move || progress.read(|progress| progress.is_prepared));
     let mut processes = vec![];
     for (index, name) in names[..workload.clients].iter().enumerate() {

@@ -16,6 +16,8 @@ pub struct OutputWatch {
     pub missing: Vec<String>,
     /// All lines, if this is set.
     pub transcript: Option<Vec<u8>>,
+    /// Whether a fault has interrupted the start, so that an error or a panic ends only this attempt.
+    pub may_fail: bool,
     last_lines: VecDeque<String>,
 }
 
@@ -38,6 +40,14 @@ impl OutputWatch {
             self.last_lines.pop_front();
         }
         self.last_lines.push_back(line.into_owned());
+    }
+
+    /// Returns whether the start may fail, and then keeps the `message` of its error as output.
+    pub fn absorbs(&mut self, message: &str) -> bool {
+        if self.may_fail {
+            message.lines().for_each(|line| self.add(line.as_bytes()));
+        }
+        self.may_fail
     }
 
     /// Returns the last lines as one text.

@@ -114,6 +114,9 @@ impl<'a> Runner<'a> {
             });
         }
         let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record, padding));
+        if let Some(early) = with_early_faults(config, &outcome) {
+            return self.run_one(&early, record, padding);
+        }
         self.revise(config, &mut outcome);
         outcome.recording.iter_mut().for_each(protocols::describe_segments);
         outcome
@@ -186,7 +189,10 @@ impl<'a> Runner<'a> {
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, mut outcome: RunOutcome| {
-                self.revise(&run.config, &mut outcome);
+                match with_early_faults(&run.config, &outcome) {
+                    Some(early) => outcome = self.run_one(&early, early.record, Padding::NONE),
+                    None => self.revise(&run.config, &mut outcome),
+                }
                 if self.stops_at_failure && outcome.failure.is_some() {
                     failed.fetch_min(run.number, Ordering::Relaxed);
                 }
@@ -217,6 +223,17 @@ impl<'a> Runner<'a> {
         let failed = failed.into_inner();
         all.into_iter().filter(|kept| kept.0 <= failed).map(|(_, case, kept)| (case, kept)).collect()
     }
+}
+
+/// Returns the settings of the run that replaces a passing one, if some of its faults match only during the startup.
+fn with_early_faults(config: &SimConfig, run: &RunOutcome) -> Option<SimConfig> {
+    (!run.listing.early_faults.is_empty() && run.failure.is_none() && config.search.early_faults.is_empty()).then(
+        || {
+            let mut config = config.clone();
+            config.search.early_faults.clone_from(&run.listing.early_faults);
+            config
+        },
+    )
 }
 
 impl std::fmt::Debug for Runner<'_> {

@@ -189,7 +189,7 @@ fn handle_finish(run: &Run, id: TaskId) {
     }
 }
 
-/// Handles the panic of a task: the run fails, unless the process is declared to survive panics.
+/// Handles the panic of a task: the run fails, unless the process is declared to survive panics or will start again.
 #[cold]
 fn handle_panic(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
     let (survives, incarnation) = {
@@ -203,7 +203,8 @@ fn handle_panic(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
         if is_main || !survives {
             world.end(process, Exit::Panicked);
         }
-        (survives, incarnation)
+        let start = world.processes.get_mut(process).output.as_mut();
+        (survives || start.is_some_and(|start| start.absorbs(&caught.message)), incarnation)
     };
     drop_ended(run, id, incarnation);
     if !survives {

@@ -10,7 +10,7 @@ use super::conclude::{conclude, hypothesis_violated};
 use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
 use super::{Facts, logging, obligations};
-use crate::fault::Outcome;
+use crate::fault::{Fault, Outcome};
 use crate::sim::{Sim, SimInternals as _, TriggerStart};
 use tumult_base::Time;
 use tumult_journal::{ActionRecord, Epoch, Journal, JournalInternals as _, Phase, ProbeMode, Status};
@@ -62,6 +62,10 @@ pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(
         experiment.fail_at(Time::ZERO, Cause::Setup { message });
     }
     experiment.collect_violations();
+    // The startup must know the triggers that wait for requests, and a recovery has its own.
+    if experiment.triggers().iter().chain(&experiment.declared_triggers().faults).any(Fault::waits_for_request) {
+        experiment.declared_triggers_mut().faults = experiment.triggers().to_vec();
+    }
     let epoch = Epoch::from_nanos(experiment.config().epoch_ns);
     let mut journal = Journal::begin(experiment.declared.title.clone(), experiment.seed(), epoch.at(Time::ZERO));
     let declared = &experiment.declared;

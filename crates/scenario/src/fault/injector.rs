@@ -6,6 +6,7 @@ mod replan;
 mod requests;
 
 pub(crate) use replan::replaceable_before;
+pub(crate) use requests::Hit;
 
 use super::compile::{Action, Compiled, Known, compile};
 use super::layers::{self, Layers};
@@ -44,6 +45,8 @@ pub(crate) struct Injector {
     layers: Layers,
     log: Log,
     watches: Vec<requests::Watch>,
+    /// A fault that has just hit a request, and whether the sender was listening on a port.
+    last_hit: Option<(usize, bool)>,
     next_overlay: u32,
     outcomes: Vec<Outcome>,
     /// Number of active faults, and the end of the last one.
@@ -118,9 +121,9 @@ impl Injector {
         Ok(())
     }
 
-    /// Sets the moments of drawn faults, in the order of arming.
-    pub(crate) fn set_moments(&mut self, moments: impl IntoIterator<Item = Option<Moment>>) {
-        for (fault, moment) in self.faults.iter_mut().zip(moments) {
+    /// Sets the moments of the faults that were armed last.
+    pub(crate) fn set_moments(&mut self, moments: Vec<Option<Moment>>) {
+        for (fault, moment) in self.faults.iter_mut().rev().zip(moments.into_iter().rev()) {
             fault.moment = moment;
         }
     }

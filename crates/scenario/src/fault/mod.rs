@@ -32,7 +32,7 @@ mod when;
 pub use budget::Budget;
 pub use build::Fault;
 pub use cancellable::cancellable;
-pub(crate) use injector::{Injector, LIFTED, replaceable_before};
+pub(crate) use injector::{Hit, Injector, LIFTED, replaceable_before};
 pub(crate) use kind::Category;
 pub use kinds::{FaultKind, What, ahead, behind};
 pub(crate) use moment::{Moment, moments};

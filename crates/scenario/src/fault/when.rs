@@ -80,6 +80,16 @@ impl Condition {
         self.narrowed(|pattern| pattern.to = Some(name.into()))
     }
 
+    /// Counts the requests of the [startup](crate::sim::Sim::ready_on_port), instead of the later ones. A process that ends
+    /// after such a fault starts again, and must become ready.
+    ///
+    /// # Panics
+    /// Panics if the condition is a point.
+    #[track_caller]
+    pub fn during_startup(self) -> Self {
+        self.narrowed(|pattern| pattern.is_of_startup = true)
+    }
+
     #[track_caller]
     fn narrowed(self, change: impl FnOnce(&mut Pattern)) -> Self {
         let Some(mut pattern) = self.pattern() else {
@@ -150,6 +160,13 @@ impl<P> When<P> {
     /// Returns the request that it waits for.
     pub(crate) fn pattern(&self) -> Option<Pattern> {
         if let Self::On(condition) = self { condition.pattern() } else { None }
+    }
+
+    /// Lets it wait for its request during the startup.
+    pub(crate) fn move_to_startup(&mut self) {
+        if let (Some(pattern), Self::On(condition)) = (self.pattern(), self) {
+            condition.point = Pattern { is_of_startup: true, ..pattern }.to_string();
+        }
     }
 
     /// Converts the process identifier with `f`.

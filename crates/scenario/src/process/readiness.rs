@@ -10,6 +10,8 @@ pub struct Readiness {
     pub(crate) texts: Vec<String>,
     #[cfg(feature = "executables")]
     pub(crate) commands: Vec<super::Command>,
+    /// Whether it must run to its end, as a migration does.
+    pub(crate) finishes: bool,
     /// The time that the process has, if it is not the default.
     pub(crate) limit: Option<Duration>,
 }
@@ -36,6 +38,6 @@ impl Readiness {
         if !self.commands.is_empty() {
             return false;
         }
-        self.ports.is_empty() && self.texts.is_empty()
+        self.ports.is_empty() && self.texts.is_empty() && !self.finishes
     }
 }

@@ -34,6 +34,12 @@ use tumult_runtime::runtime::suspensions::Suspension;
 pub struct Listing {
     /// All requests, in their order.
     pub exchanges: Vec<Exchange>,
+    /// The positions of the writes of the start-up.
+    pub startup: Range<u64>,
+    /// The servers whose start a search can interrupt, each with the time at which it was ready.
+    pub starts: Vec<(u32, Time)>,
+    /// The IDs of the declared faults that have waited in vain, because only the start-up has their request.
+    pub early_faults: Vec<String>,
     /// The positions of the writes after the start-up, or of those in the phase DURING of an experiment.
     pub period: Range<u64>,
     /// The end of that phase.

@@ -15,6 +15,8 @@ pub struct Pattern {
     pub after: Option<String>,
     /// The name of the receiver.
     pub to: Option<String>,
+    /// Whether it counts the requests of the startup, instead of the later ones.
+    pub is_of_startup: bool,
 }
 
 impl Pattern {

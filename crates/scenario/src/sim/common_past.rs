@@ -11,7 +11,7 @@ use tumult_runtime::runtime::snapshots::Position;
 /// Returns the limit up to which two runs are the same, or `None` if they can differ from their beginning.
 pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     let has_test = of_start_up(one) == of_start_up(other);
-    if !has_test && of_servers(one)? != of_servers(other)? || one.start_up_cycle() != other.start_up_cycle() {
+    if !has_test && of_servers(one)? != of_servers(other)? || one.start_up_faults().ne(other.start_up_faults()) {
         return None;
     }
     let branches = [one.choices.branch, other.choices.branch];
@@ -64,8 +64,8 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
         return Some(Time::MAX);
     }
     let (ours, theirs) = (one.plan.as_ref()?, other.plan.as_ref()?);
-    // Recordings, features and the check of budgets depend on the whole plan. A power cycle of the start-up moves its times.
-    let is_fixed = one.record || one.search.features || one.search.budgeted || one.start_up_cycle().is_some();
+    // Recordings, features and the check of budgets depend on the whole plan. A fault of the start-up moves its times.
+    let is_fixed = one.record || one.search.features || one.search.budgeted || one.start_up_faults().next().is_some();
     if ours.len() != theirs.len() || is_fixed {
         return None;
     }

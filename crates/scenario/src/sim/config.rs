@@ -75,6 +75,8 @@ pub struct SearchOptions {
     pub lists_requests: bool,
     /// A time before which the request that the last fault of the plan waits for is known not to come.
     pub request_at: Option<Time>,
+    /// The IDs of the declared faults that wait for their request during the start-up, although they do not say so.
+    pub early_faults: Vec<String>,
     /// The plain test, in a format of the test function, if several share their servers.
     pub test: Option<String>,
     /// Whether a plain test must pass despite the faults of a search.

@@ -61,7 +61,7 @@ impl Sim {
         if !self.start_processes() {
             return;
         }
-        self.run.executables.borrow_mut().test.may_fail = self.has_searched_fault() && !self.config.search.must_pass;
+        self.run.executables.borrow_mut().test.may_fail = self.disturbs_clients() && !self.config.search.must_pass;
         self.draw_overlap();
         self.arm_faults();
         if self.config.search.features {

@@ -184,6 +184,7 @@ impl Sim {
                 all.push(end);
             }
         }
+        all.retain(|death| !self.hooks.supervisor.borrow().has_handled(death));
         let supervised = self.run.executables.borrow().incidents.supervised;
         all.retain(|death| self.is_server(death.process) && (death.is_of_child || supervised != Some(death.process)));
         all
@@ -196,6 +197,7 @@ impl Sim {
             return vec![];
         }
         let mut all = self.ends(&|exit| (exit == Exit::Finished).then(|| ("exit(0)".to_owned(), Manner::Exit)));
+        all.retain(|it| !self.hooks.supervisor.borrow().has_handled(it));
         all.retain(|it| self.restart_policy(it).is_none_or(|policy| !policy.follows_success));
         all.retain(|it| {
             launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it.process)

@@ -2,10 +2,10 @@
 //!
 //! The first letter of a fault's ID tells its origin: `f1` was declared, `g1` was drawn from a profile, `t1` is a
 //! trigger of an experiment, `e1` was added by an exhaustive search, and `te1` is both. The times of triggers count from
-//! the start of phase DURING.
+//! the start of phase DURING. A search has added `se1` at a request of the start-up.
 //!
 //! Other faults are declared and drawn with times that count from the end of the start-up, but their plan has the
-//! times of the trace. Only after `e0`, the power cycle of a start-up, do they still count from that end, which it moves.
+//! times of the trace. They still count from that end if a search moves it: by `se1`, or by the power cycle `e0`.
 
 use std::time::Duration;
 
@@ -135,7 +135,10 @@ impl Sim {
         match &planned.when {
             _ if !fault.is_timed() => planned.when = When::At(now),
             When::At(at) => assert!(*at >= now, "failed to plan a fault for {at}: it is {now} already"),
-            When::On(_) => {}
+            When::On(_) => assert!(
+                !planned.is_of_startup(),
+                "failed to plan a fault for the startup: it is over; declare the fault before the run"
+            ),
         }
         // A replay uses the given plan, from which the fault may have been removed.
         let chosen = match self.given_plan() {
@@ -176,10 +179,11 @@ impl Sim {
         if let Some(Err(error)) = self.faults.budget.as_ref().map(|budget| budget.check_names(&self.process_names())) {
             return self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
-        let chosen = match self.given_plan() {
+        let mut chosen = match self.given_plan() {
             Some(plan) => plan.iter().filter(|f| is_armed_first(f)).cloned().collect(),
             None => self.drawn_and_declared(),
         };
+        chosen.retain(|fault| !self.was_armed_for_startup(fault));
         if self.config.search.budgeted
             && let Err(error) = self.check_budgets(&chosen)
         {
@@ -191,7 +195,7 @@ impl Sim {
         self.begin_period(false);
         let moments = self.moments(&chosen);
         let before = self.run.world.borrow().core.trace.hash();
-        self.arm(chosen, self.config.start_up_cycle().map_or(Time::ZERO, |_| self.ready_at()));
+        self.arm(chosen, if self.config.moves_start_up() { self.ready_at() } else { Time::ZERO });
         self.hooks.injector.borrow_mut().set_moments(moments);
         self.allow_other_plans(before);
     }
@@ -305,15 +309,24 @@ impl Sim {
 
     /// Arms the triggers of an experiment, or those of the given plan instead. Their times count from now.
     pub(crate) fn arm_triggers(&mut self, triggers: &[Fault]) {
-        let chosen = match self.given_plan() {
+        let mut chosen = match self.given_plan() {
             Some(plan) => plan.iter().filter(|f| f.id.starts_with(TRIGGER)).cloned().collect(),
-            None => (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect(),
+            None => self.planned_triggers(triggers),
         };
+        chosen.retain(|fault| !self.was_armed_for_startup(fault));
         self.begin_period(true);
         self.arm(chosen, self.now());
         if let Some(test) = self.startup.deferred.take() {
             self.run.world.borrow_mut().start(test);
         }
+    }
+
+    pub(super) fn planned_triggers(&self, triggers: &[Fault]) -> Vec<PlannedFault> {
+        (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect()
+    }
+
+    fn was_armed_for_startup(&self, fault: &PlannedFault) -> bool {
+        self.faults.plan.get(&fault.id).is_some_and(PlannedFault::is_of_startup)
     }
 
     pub(super) fn arm(&mut self, faults: Vec<PlannedFault>, from: Time) {
@@ -351,6 +364,8 @@ pub trait PlannedFaultInternals {
     fn is_trigger(&self) -> bool;
     /// Returns whether an exhaustive search has added it.
     fn is_searched(&self) -> bool;
+    /// Returns whether it waits for a request of the start-up, and so is armed before that.
+    fn is_of_startup(&self) -> bool;
 }
 
 impl PlannedFaultInternals for PlannedFault {
@@ -359,17 +374,21 @@ impl PlannedFaultInternals for PlannedFault {
     }
 
     fn is_searched(&self) -> bool {
-        let id = self.id.strip_prefix(TRIGGER).unwrap_or(&self.id);
+        let id = self.id.strip_prefix([TRIGGER, 's']).unwrap_or(&self.id);
         id.strip_prefix('e').is_some_and(|number| number.parse::<u32>().is_ok())
+    }
+
+    fn is_of_startup(&self) -> bool {
+        self.when.pattern().is_some_and(|pattern| pattern.is_of_startup)
     }
 }
 
 /// Returns whether a fault is armed at the end of the start-up.
 pub(super) fn is_armed_first(fault: &PlannedFault) -> bool {
-    !fault.id.starts_with([TRIGGER, INJECTED]) && as_start_up_cycle(fault).is_none()
+    !fault.id.starts_with([TRIGGER, INJECTED]) && as_start_up_cycle(fault).is_none() && !fault.is_of_startup()
 }
 
-/// Returns a fault of a run that was ready at `ready_at`, for a plan with a power cycle of the start-up.
+/// Returns a fault of a run that was ready at `ready_at`, for a plan in which a search disturbs the start-up.
 pub fn since_start_up(fault: &PlannedFault, ready_at: Time) -> PlannedFault {
     moved(fault, |at| if is_armed_first(fault) { Time::ZERO + at.saturating_since(ready_at) } else { at })
 }

@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
+use super::startup::Supervisor;
 use crate::fault::Injector;
 use crate::invariant::{Check, Checks, Deadline, InvariantInfo, Observed, Verdict, When};
 use tumult_base::Time;
@@ -13,6 +14,7 @@ use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
 pub struct RunHooks {
     pub(crate) checks: Checks,
     pub(crate) injector: RefCell<Injector>,
+    pub(super) supervisor: RefCell<Supervisor>,
     /// A reference to itself, for the handlers that it registers.
     this: Weak<Self>,
     cues: RefCell<Vec<Rc<dyn Fn()>>>,
@@ -26,6 +28,7 @@ impl RunHooks {
         Rc::new_cyclic(|this| Self {
             checks: Checks::default(),
             injector: RefCell::default(),
+            supervisor: RefCell::default(),
             this: this.clone(),
             cues: RefCell::default(),
             collects: Cell::new(false),
@@ -146,7 +149,11 @@ impl ExecutorHooks for RunHooks {
         if Injector::owns(cue) {
             let mut injector = self.injector.borrow_mut();
             injector.cue(&mut current().world.borrow_mut(), cue);
-            return injector.inject_in_program(current());
+            injector.inject_in_program(current());
+            if let Some(hit) = injector.take_hit() {
+                self.supervisor.borrow_mut().notice(current(), &self.this, hit);
+            }
+            return;
         }
         let f = self.cues.borrow().get(cue as usize).cloned();
         if let Some(f) = f {

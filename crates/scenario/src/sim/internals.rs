@@ -43,6 +43,9 @@ pub trait SimInternals {
     /// Makes a client the plain test, which can start `with_triggers` instead of after the startup.
     fn declare_test(&mut self, process: Process, with_triggers: bool);
 
+    /// Marks a process as ready once it has finished.
+    fn ready_on_finish(&mut self, process: Process);
+
     /// Returns the plain test of this run, if several share their servers. It changes when the run continues from a snapshot.
     fn selected_test(&self) -> Option<&str>;
 
@@ -133,6 +136,10 @@ impl SimInternals for Sim {
     fn declare_test(&mut self, process: Process, with_triggers: bool) {
         Self::declare_test(self, process);
         self.startup.deferred = with_triggers.then_some(process);
+    }
+
+    fn ready_on_finish(&mut self, process: Process) {
+        Self::ready_on_finish(self, process);
     }
 
     fn selected_test(&self) -> Option<&str> {

@@ -1,7 +1,7 @@
 //! Records what became of each declaration of a run, for the [judge](tumult_base::judge).
 
-use super::Sim;
 use super::faults::Origin;
+use super::{PlannedFaultInternals as _, Sim};
 use crate::fault::{Category, FaultKind, LIFTED, Outcome, What, When};
 use crate::verdict::RESTART;
 use tumult_base::judge::{Allowance, Ledger, Obligation};
@@ -291,9 +291,13 @@ fn covers(fault: &Outcome, at: Time) -> bool {
     fault.injected_at.is_some_and(|start| start <= at) && fault.healed_at.is_none_or(|end| at < end)
 }
 
-/// Returns the end of the last fault that took effect.
+/// Returns the end of the last fault that took effect after the startup.
 fn end_of(faults: &[Outcome]) -> Option<Time> {
-    faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max()
+    faults
+        .iter()
+        .filter(|it| it.is_met() && !it.fault.is_of_startup())
+        .map(|it| it.healed_at.unwrap_or(Time::MAX))
+        .max()
 }
 
 /// Records whether the `first` success of a workload came before the end of the faults. `noun` names one attempt.

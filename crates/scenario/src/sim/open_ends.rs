@@ -18,6 +18,7 @@ impl Sim {
     /// Runs until each `eventually` that fails now holds again or misses its deadline. Later failures do not prolong the run,
     /// because a system under load always has some.
     pub(crate) fn decide_deadlines(&mut self) {
+        self.await_new_releases();
         if self.has_failed() {
             return;
         }

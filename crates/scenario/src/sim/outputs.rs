@@ -16,7 +16,10 @@ pub(super) fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<d
     let run = current();
     if let Some(message) = error {
         drop(output);
-        return run.fail(Cause::Error { message }, Some(process));
+        if !run.world.borrow_mut().processes.get_mut(process).output.as_mut().is_some_and(|it| it.absorbs(&message)) {
+            run.fail(Cause::Error { message }, Some(process));
+        }
+        return;
     }
     // The test may expect this code, so it does not fail the run.
     if output.downcast_ref::<ExitCode>().is_some_and(|code| *code != ExitCode::SUCCESS) {

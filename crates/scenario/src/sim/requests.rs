@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{PlannedFaultInternals as _, Sim, SimConfig, SimInternals as _};
 use crate::fault::{Fault, PlannedFault};
-use crate::requests::{DECODERS, Inspection, Listing, Pattern};
+use crate::requests::{DECODERS, Exchange, Inspection, Listing, Pattern};
 use tumult_base::{Time, fixed_words};
 use tumult_kernel::net::tcp::StreamId;
 use tumult_runtime::runtime::Cause;
@@ -44,7 +44,7 @@ impl Sim {
         }
     }
 
-    fn count_writes(&self) -> u64 {
+    pub(super) fn count_writes(&self) -> u64 {
         self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).writes
     }
 
@@ -67,11 +67,17 @@ impl Sim {
         self.config.plan.iter().flatten().any(PlannedFault::is_searched)
     }
 
+    /// Returns whether a fault of a search comes after the start-up, and so can reach a client.
+    pub(super) fn disturbs_clients(&self) -> bool {
+        self.config.plan.iter().flatten().any(|it| it.is_searched() && !it.is_of_startup())
+    }
+
     /// Returns the listing of a run that has ended. It has requests only for a search or a report.
     pub(super) fn take_listing(&self) -> Listing {
         let mut suspensions = self.run.suspensions.borrow_mut().take_list();
+        let early_faults = self.early_faults();
         if !self.config.search.lists_requests && !self.has_searched_fault() && !self.config.record {
-            return Listing { suspensions, ..Listing::default() };
+            return Listing { early_faults, suspensions, ..Listing::default() };
         }
         let mut injector = self.hooks.injector.borrow_mut();
         let exchanges = std::mem::take(&mut injector.read_requests(&mut self.run.world.borrow_mut()).exchanges);
@@ -85,6 +91,9 @@ impl Sim {
         let ends_at = end.map(|(at, ..)| at).filter(|_| has_fixed_end);
         Listing {
             exchanges,
+            startup: 0..self.startup.interruptions.writes,
+            starts: self.searchable_starts(),
+            early_faults,
             period: first_write..writes,
             ends_at,
             begins_with_triggers,
@@ -120,12 +129,18 @@ impl Sim {
         let all = &injector.read_requests(&mut self.run.world.borrow_mut()).exchanges;
         let routes: BTreeSet<[u32; 2]> =
             all.iter().filter(|it| pattern.matches(it, all)).map(|it| [it.sender, it.receiver]).collect();
+        let is_early = |it: &Exchange| it.position < self.startup.interruptions.writes && pattern.matches(it, all);
+        let advice = if !pattern.is_of_startup && all.iter().any(is_early) {
+            "; to count the requests of the startup, add `during startup`"
+        } else {
+            ""
+        };
         if !routes.is_empty() {
             let names = self.process_names();
             let routes: Vec<String> =
                 routes.iter().map(|it| it.map(|process| &*names[process as usize]).join(" to ")).collect();
             return format!(
-                "`{pattern}` did not occur as specified while the fault waited; it was sent by {}",
+                "`{pattern}` did not occur as specified while the fault waited; it was sent by {}{advice}",
                 routes.join(", by ")
             );
         }

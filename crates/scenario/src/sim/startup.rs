@@ -2,8 +2,10 @@
 
 mod conditions;
 pub(super) mod crashes;
+mod interruptions;
 #[cfg(feature = "executables")]
 mod probe;
+mod supervisor;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,6 +13,7 @@ use std::time::Duration;
 use super::{Process, Sim, redraws};
 use crate::process::Readiness;
 use conditions::Conditions;
+pub(super) use supervisor::Supervisor;
 use tumult_base::Time;
 use tumult_runtime::runtime::{Cause, executables::Loading};
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -28,6 +31,7 @@ pub(super) struct Startup {
     pub(super) deferred: Option<Process>,
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
+    pub(super) interruptions: interruptions::Interruptions,
     /// The processes that are ready once they listen on a port.
     pub(super) listeners: Vec<Process>,
 }
@@ -39,8 +43,8 @@ impl Sim {
     ///
     /// - A process starts when those that were declared before it are ready, and a client without a condition at the
     ///   end of the startup. [`start_after`](Self::start_after) changes this order.
-    /// - No fault occurs during startup, except in a [crash-point search](Self::crash_first_start). The times of
-    ///   faults count from its end.
+    /// - No fault occurs during startup, except in a [crash-point search](Self::crash_first_start) and
+    ///   [at its requests](crate::fault::Condition::during_startup). The times of faults count from its end.
     /// - The run fails if a process ends before it is ready, or is not ready [in time](Self::ready_within).
     ///
     /// The conditions apply to the first start of a process, and not to restarts after startup.
@@ -99,6 +103,11 @@ impl Sim {
         self.startup.order.entry(process).or_default().extend(others);
     }
 
+    /// Marks a process as ready once it has finished.
+    pub(super) fn ready_on_finish(&mut self, process: Process) {
+        self.conditions_of(process).declared.finishes = true;
+    }
+
     /// Adopts the conditions of a process function.
     #[track_caller]
     pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<&Readiness>) {
@@ -141,6 +150,7 @@ impl Sim {
         let listeners = self.startup.conditions.iter().filter(|(_, it)| !it.declared.ports.is_empty());
         self.startup.listeners = listeners.map(|(process, _)| *process).collect();
         self.arm_start_up_cycle();
+        self.arm_interruptions();
         if let Some(program) = self.startup.loaded {
             present.retain(|server| *server != program);
             return self.start_up(present) && self.load(program) && self.end_start_up(&[program]);
@@ -153,6 +163,8 @@ impl Sim {
             if !self.start_up(first) || !self.end_start_up(&last) {
                 return false;
             }
+        } else {
+            self.end_interruptions();
         }
         for process in last {
             self.run.world.borrow_mut().start(process);
@@ -225,7 +237,7 @@ impl Sim {
             return self
                 .refuse(format!("`{name}` has `ready_within`, but no condition; add one, such as `ready_on_port`"));
         }
-        // Each round makes a process ready, passes the only power cycle, or fails the run.
+        // Each round makes a process ready, passes the only power cycle or an interruption, or fails the run.
         loop {
             while let Some(n) = unstarted.iter().position(|p| self.awaited_by(*p, &unstarted).is_none()) {
                 let process = unstarted.remove(n);
@@ -237,31 +249,41 @@ impl Sim {
             }
             let deadlines = self.startup.conditions.values().filter_map(|c| c.deadline);
             let Some(deadline) = deadlines.chain(self.instant_before_cycle()).min() else { break };
-            if !self.await_one(deadline, &unstarted) {
+            let waiting: Vec<Process> = self.startup.conditions.keys().copied().collect();
+            let has_passed =
+                if self.is_interrupted() { self.supervise() } else { self.await_one(deadline, &unstarted) };
+            if !has_passed {
                 return false;
             }
+            self.note_ready(waiting);
         }
         if !unstarted.is_empty() {
             let waits = self.describe_waits(&unstarted);
             return self.refuse(format!("{waits}; remove one of these waits with `start_after`"));
         }
+        self.end_interruptions();
         true
     }
 
-    /// Runs until at least one more process is ready, or the power cycle has occurred. Returns false if the run has failed.
+    /// Runs until at least one more process is ready, or a fault has occurred. Returns false if the run has failed.
     fn await_one(&mut self, deadline: Time, unstarted: &[Process]) -> bool {
         let is_cycle_next = self.instant_before_cycle() == Some(deadline);
         let (run, conditions) = (&self.run, &mut self.startup.conditions);
         let has_ended = |process: Process| !run.world.borrow().processes.get(process).is_alive();
         let count = conditions.len();
         let mut ended = None;
+        let supervisor = &self.hooks.supervisor;
         let mut has_changed = || {
+            if supervisor.borrow().has_fault() {
+                return true;
+            }
             conditions.retain(|process, conditions| conditions.deadline.is_none() || !conditions.hold(run, *process));
             ended = conditions.iter().find(|(p, c)| c.deadline.is_some() && has_ended(**p)).map(|(p, _)| *p);
             ended.is_some() || conditions.len() < count
         };
         let failed = match run_until(run, deadline, Until::Condition(&mut has_changed)) {
             Stop::Failed => return false,
+            _ if supervisor.borrow().has_fault() => None,
             Stop::Done => ended,
             Stop::Reached | Stop::Empty if is_cycle_next => return self.pass_cycle(),
             Stop::Reached | Stop::Empty => {

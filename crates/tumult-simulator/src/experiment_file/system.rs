@@ -1,10 +1,8 @@
 //! Declares the servers and the machines of a definition.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::rc::Rc;
 
 use tumult_base::judge::Obligation;
-use tumult_kernel::process::{Exit, State};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::Servers;
 use tumult_sim::process::{self, Command};
@@ -80,12 +78,9 @@ pub(super) fn publish(sim: &Sim, port: u16, server: (Process, u16)) {
 }
 
 fn handle_exits(sim: &mut Sim, process: Process, machine: &Machine) {
-    let run = Rc::clone(sim.inner());
-    run.world.borrow_mut().processes.get_mut(process).restart_policy = restart::policy(machine);
+    sim.inner().world.borrow_mut().processes.get_mut(process).restart_policy = restart::policy(machine);
     if machine.one_off {
-        sim.ready_when(process, move || {
-            run.world.borrow().processes.get(process).state == State::Ended(Exit::Finished)
-        });
+        sim.ready_on_finish(process);
     }
 }
 

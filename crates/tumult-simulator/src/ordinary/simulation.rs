@@ -150,7 +150,9 @@ pub(super) fn run(sim: &mut Sim, first: &Request, machine: &'static Machine) {
         None => drop(sim.try_run()),
     }
     let cause = match sim.inner().failure() {
-        Some(failure @ Failure { cause: Cause::NotReady { .. }, .. }) => {
+        Some(failure @ Failure { cause: Cause::NotReady { .. }, .. })
+            if sim.fault_outcomes().iter().all(|it| it.injected_at.is_none()) =>
+        {
             Some(Cause::Setup { message: failure.to_string() })
         }
         None if request.is_test && !request.arguments.is_empty() && !request.is_group() => missing_test(sim, process),

@@ -23,7 +23,7 @@ use super::padding::Padding;
 use super::runner::Runner;
 use tumult_base::Time;
 use tumult_journal::atomic_file;
-use tumult_scenario::sim::{SearchOptions, SimConfig};
+use tumult_scenario::sim::{PlannedFaultInternals as _, SearchOptions, SimConfig};
 
 pub(super) use stop::{run_until, use_folder};
 
@@ -159,7 +159,8 @@ impl Search {
             position.warnings.push("this run differs from the token's run: the code or its build has changed".into());
         }
         write(&folder.join(PLAN), &Plan { position, output: request.output })?;
-        let search = SearchOptions { stop: Some(moment), ..config.search.clone() };
+        let early_faults = recorded.plan.iter().filter(|it| it.is_of_startup()).map(|it| it.id.clone()).collect();
+        let search = SearchOptions { early_faults, stop: Some(moment), ..config.search.clone() };
         runner.run_one(&SimConfig { search, ..config }, true, Padding::NONE);
         Ok(())
     }

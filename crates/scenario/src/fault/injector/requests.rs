@@ -6,13 +6,22 @@
 use std::collections::BTreeSet;
 
 use super::{Injector, WRITE_CUE, known, note};
-use crate::fault::When;
 use crate::fault::compile::{Action, Compiled, compile};
 use crate::fault::outcome::Step;
+use crate::fault::{PlannedFault, When};
 use crate::requests::{Exchange, Log, Rejection};
 use crate::sim::PlannedFaultInternals as _;
 use tumult_base::ProcessId;
 use tumult_kernel::world::World;
+
+/// A fault that has occurred at a request.
+#[derive(Clone, Copy)]
+pub(crate) struct Hit<'a> {
+    pub(crate) fault: &'a PlannedFault,
+    pub(crate) sender: ProcessId,
+    /// Whether the sender was listening on a port before the fault.
+    pub(crate) was_listening: bool,
+}
 
 /// A fault that waits.
 #[derive(Debug)]
@@ -73,6 +82,7 @@ impl Injector {
 
     /// Gives a fault whose request has come the overlays and the event that others get when they are armed.
     pub(super) fn plan_late(&mut self, world: &mut World, n: usize) {
+        self.last_hit = self.sender_of(n).map(|it| (n, world.net.tcp.common.ports.listening(it).next().is_some()));
         let (armed, fault) = (&mut self.faults[n], &self.outcomes[n].fault);
         armed.compiled = compile((n, fault), &known(world), &mut self.next_overlay).expect("it has compiled before");
         armed.event = world.core.trace.next_event();
@@ -84,6 +94,27 @@ impl Injector {
         let searched = self.outcomes.iter().rposition(|it| it.fault.is_searched());
         let fault = searched.or_else(|| self.faults.iter().rposition(|it| it.request.is_some()))?;
         Some((fault, self.faults[fault].request?))
+    }
+
+    /// Returns the fault that has hit a request since the last call.
+    pub(crate) fn take_hit(&mut self) -> Option<Hit<'_>> {
+        let (n, was_listening) = self.last_hit.take().filter(|(n, _)| self.outcomes[*n].skipped.is_none())?;
+        Some(Hit { fault: &self.outcomes[n].fault, sender: self.sender_of(n)?, was_listening })
+    }
+
+    fn sender_of(&self, n: usize) -> Option<ProcessId> {
+        Some(ProcessId(self.log.exchanges[self.faults[n].request?].sender))
+    }
+
+    /// Returns the faults that would have been due before the write at `position`, and that no later request matches.
+    pub(crate) fn due_only_before(&self, position: u64) -> impl Iterator<Item = &PlannedFault> {
+        let waiting =
+            self.faults.iter().enumerate().filter(|(_, it)| it.compiled.request.is_some() && it.request.is_none());
+        waiting.filter_map(move |(fault, armed)| {
+            let (all, mut watch) = (&self.log.exchanges, Watch { fault, since: 0, counted: BTreeSet::new() });
+            let is_due = (0..all.len()).filter(|index| watch.count(&armed.compiled, *index, all)).count() > 0;
+            (is_due && all[*watch.counted.last()?].position < position).then_some(&self.outcomes[fault].fault)
+        })
     }
 
     /// Resets the connection of the request of fault `n`, or returns why that is impossible.

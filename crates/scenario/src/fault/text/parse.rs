@@ -154,7 +154,7 @@ impl Tokens {
         if reply.is_none() && !self.accept_word("request") {
             return Err((self.next(EXPECTED)?.shown(), format!("expected {EXPECTED}")));
         }
-        let mut pattern = Pattern { request: self.quoted(WORDS)?, reply, after: None, to: None };
+        let mut pattern = Pattern { request: self.quoted(WORDS)?, reply, ..Pattern::default() };
         loop {
             if self.accept_word("with") {
                 let why = "a request has no reply yet; write `on reply`";
@@ -163,6 +163,9 @@ impl Tokens {
                 pattern.after = Some(self.quoted(WORDS)?);
             } else if self.accept_word("to") {
                 pattern.to = Some(self.process()?);
+            } else if self.accept_word("during") {
+                self.keyword("startup", "the rest of the fault")?;
+                pattern.is_of_startup = true;
             } else if self.accept_word("by") {
                 *by = Some(self.process()?);
             } else {

@@ -50,6 +50,7 @@ impl fmt::Display for Pattern {
             ("with", self.reply.as_deref().filter(|it| !it.is_empty()).map(quoted)),
             ("after", self.after.as_deref().map(quoted)),
             ("to", self.to.as_deref().map(name)),
+            ("during", self.is_of_startup.then(|| "startup".into())),
         ];
         clauses.into_iter().try_for_each(|(word, text)| text.map_or(Ok(()), |text| write!(f, " {word} {text}")))
     }

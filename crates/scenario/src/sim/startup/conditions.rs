@@ -30,19 +30,23 @@ impl Conditions {
         self.declared.is_empty() && self.functions.is_empty()
     }
 
-    fn limit(&self) -> Duration {
+    pub(super) fn limit(&self) -> Duration {
         self.declared.limit.unwrap_or(LIMIT)
     }
 
     /// Returns the conditions that a restart during the start-up must meet again. A function may be true only once, so it is
     /// not among them. The process must not have started yet.
     pub(super) fn for_restart(&self) -> Option<Self> {
-        (!self.declared.is_empty()).then(|| Self {
-            declared: self.declared.clone(),
+        (!self.declared.is_empty()).then(|| Self::of(&self.declared))
+    }
+
+    pub(super) fn of(declared: &Readiness) -> Self {
+        Self {
+            declared: declared.clone(),
             #[cfg(feature = "executables")]
-            probes: self.declared.commands.iter().map(super::probe::Probe::new).collect(),
+            probes: declared.commands.iter().map(super::probe::Probe::new).collect(),
             ..Self::default()
-        })
+        }
     }
 
     /// Begins to look for the texts in the output of a process.
@@ -66,10 +70,14 @@ impl Conditions {
         {
             let world = run.world.borrow();
             self.declared.ports.retain(|port| world.net.tcp.common.ports.listening(process).all(|open| open != *port));
+            self.declared.finishes &= world.processes.get(process).state != State::Ended(Exit::Finished);
             let output = &world.processes.get(process).output;
             self.declared.texts.retain(|text| output.as_ref().is_some_and(|watch| watch.missing.contains(text)));
         }
-        let hold = self.functions.is_empty() && self.declared.ports.is_empty() && self.declared.texts.is_empty();
+        let hold = self.functions.is_empty()
+            && self.declared.ports.is_empty()
+            && self.declared.texts.is_empty()
+            && !self.declared.finishes;
         #[cfg(feature = "executables")]
         let hold = hold && self.probes.iter().all(|probe| probe.poll());
         if !hold {
@@ -90,7 +98,8 @@ impl Conditions {
         let ports = self.declared.ports.iter().map(|port| format!("it has not listened at port {port}{instead}"));
         let texts = self.declared.texts.iter().map(|text| format!("it has not printed {text:?}"));
         let functions = self.functions.first().map(|_| "the condition of `ready_when` is false".to_owned());
-        let unmet = ports.chain(texts).chain(functions);
+        let end = self.declared.finishes.then(|| "it has not finished successfully".to_owned());
+        let unmet = ports.chain(texts).chain(functions).chain(end);
         #[cfg(feature = "executables")]
         let unmet = unmet.chain(self.probes.iter().filter_map(|probe| probe.describe()));
         let unmet = unmet.collect::<Vec<_>>().join(", and ");

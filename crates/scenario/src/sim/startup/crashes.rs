@@ -1,6 +1,6 @@
 //! The crash points of a start-up, and the power cycle at one of them.
 //!
-//! It is the only fault that can occur during a start-up. Its process must then become ready again.
+//! Its process must then become ready again.
 
 use super::conditions::Conditions;
 use crate::fault::{PlannedFault, What, When};

@@ -237,7 +237,10 @@ fn loses_reply(fault: &PlannedFault, run: &RunOutcome, disturbed: usize) -> bool
 }
 
 fn is_disturbance(fault: &PlannedFault) -> bool {
-    fault.is_searched() && matches!(&fault.when, When::On(condition) if condition.pattern().is_some())
+    // A test must pass after an interrupted startup, which it never sees.
+    fault.is_searched()
+        && !fault.is_of_startup()
+        && matches!(&fault.when, When::On(condition) if condition.pattern().is_some())
 }
 
 impl Undisturbed {

@@ -1,6 +1,7 @@
 //! [`Requests`]: finds the distinct requests of a run, and for each the condition that recognizes it in other runs.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
@@ -33,11 +34,28 @@ pub(super) struct Request<'a> {
 pub(super) struct Requests<'a> {
     pub(super) run: &'a RunOutcome,
     pub(super) all: Vec<Request<'a>>,
+    /// Whether the period is the startup.
+    pub(super) is_of_startup: bool,
+    period: &'a Range<u64>,
 }
 
 impl<'a> Requests<'a> {
     pub(super) fn of(run: &'a RunOutcome) -> Self {
-        let (exchanges, period, mut known) = (&run.listing.exchanges, &run.listing.period, BTreeSet::new());
+        Self::within(run, &run.listing.period)
+    }
+
+    /// Returns the requests of the startup. Only those of a server that a search can interrupt, before it is ready, can be the
+    /// first of their shape.
+    pub(super) fn of_startup(run: &'a RunOutcome) -> Self {
+        let mut requests = Self { is_of_startup: true, ..Self::within(run, &run.listing.startup) };
+        for request in &mut requests.all {
+            request.is_first &= is_starting(run, request.exchange);
+        }
+        requests
+    }
+
+    fn within(run: &'a RunOutcome, period: &'a Range<u64>) -> Self {
+        let (exchanges, mut known) = (&run.listing.exchanges, BTreeSet::new());
         let mut ended = vec![vec![]; exchanges.len()];
         for transaction in transactions(exchanges).iter().filter(|it| it.has_ended()) {
             ended[transaction.end().exchanges[1]].extend(transaction.operations());
@@ -51,7 +69,7 @@ impl<'a> Requests<'a> {
             let is_first = known.insert((shape.clone(), is_sent, is_answered));
             Some(Request { index, exchange, shape, is_sent, is_answered, is_first })
         };
-        Self { run, all: exchanges.iter().enumerate().filter_map(request).collect() }
+        Self { run, all: exchanges.iter().enumerate().filter_map(request).collect(), is_of_startup: false, period }
     }
 
     pub(super) fn name(&self, process: u32) -> String {
@@ -60,8 +78,8 @@ impl<'a> Requests<'a> {
 
     /// Returns the condition that becomes true at this moment of a request.
     pub(super) fn condition(&self, request: &Request<'_>, moment: Moment) -> Condition<String> {
-        let pattern = self.pattern(request, moment);
-        let counted = Some(self.run.listing.period.start)..=pattern.position(request.exchange);
+        let pattern = Pattern { is_of_startup: self.is_of_startup, ..self.pattern(request, moment) };
+        let counted = Some(self.period.start)..=pattern.position(request.exchange);
         let until = self.all.iter().filter(|it| counted.contains(&pattern.position(it.exchange)));
         let nth = until.filter(|it| self.matches(&pattern, request, it)).count();
         Condition::of(pattern.to_string(), self.name(request.exchange.sender), nth as u64)
@@ -82,6 +100,7 @@ impl<'a> Requests<'a> {
                         reply: (moment == Moment::Reply).then(|| reply.clone()),
                         after: after.clone(),
                         to: to.clone(),
+                        ..Pattern::default()
                     }));
                 }
             }
@@ -105,6 +124,11 @@ impl<'a> Requests<'a> {
         let handled = earlier.rfind(|it| it.receiver == request.exchange.sender)?;
         (handled.reply.as_ref()?.position > request.exchange.reply.as_ref()?.position).then_some(handled.sender)
     }
+}
+
+/// Returns whether the sender of a request is a server that a search can interrupt, and is not ready yet.
+pub(super) fn is_starting(run: &RunOutcome, exchange: &Exchange) -> bool {
+    run.listing.starts.iter().any(|(server, ready_at)| *server == exchange.sender && exchange.sent < *ready_at)
 }
 
 /// Returns the last message of a reply that Postgres sends in pieces. At an earlier piece, it has not committed yet.

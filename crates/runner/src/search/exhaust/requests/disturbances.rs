@@ -9,7 +9,7 @@ use crate::search::exhaust::walk::Trial;
 use tumult_base::Time;
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Rejection;
-use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, since_start_up};
 
 /// A short delay exceeds many timeouts but few limits of retries, and a long one most timeouts and leases.
 const SHORT: Duration = Duration::from_secs(2);
@@ -125,6 +125,12 @@ fn faults(
     if can_stop(exchange.receiver) {
         all.push(("the receiver is killed after", after, What::Kill(receiver()), Some(DOWNTIME)));
     }
+    if requests.is_of_startup {
+        // No client waits for a start, so only the faults that can leave it half done are worth a run from scratch.
+        all.retain(|(_, _, what, _)| {
+            matches!(what, What::Disconnect(_) | What::Reject(_)) || *what == What::Kill(sender())
+        });
+    }
     all
 }
 
@@ -154,9 +160,24 @@ pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
     places
 }
 
-/// Returns a further fault for the plan of a run, which is armed when the period of its listing begins.
+/// Returns a further fault for the plan of a run, which is armed when the period of its condition begins.
 fn planned(run: &RunOutcome, condition: Condition<String>, what: What, lasts: Option<Duration>) -> PlannedFault {
     let number = 1 + run.plan.iter().filter(|it| it.is_searched()).count();
-    let id = format!("{}e{number}", if run.listing.begins_with_triggers { "t" } else { "" });
-    PlannedFault { id, when: When::On(condition), what, lasts }
+    let origin = match condition.pattern() {
+        Some(pattern) if pattern.is_of_startup => "s",
+        _ if run.listing.begins_with_triggers => "t",
+        _ => "",
+    };
+    PlannedFault { id: format!("{origin}e{number}"), when: When::On(condition), what, lasts }
+}
+
+/// Adds such a fault to the settings of a run whose startup has ended at `ready_at`.
+pub(super) fn add_fault(config: &mut SimConfig, fault: &PlannedFault, ready_at: Time) {
+    let plan = config.plan.get_or_insert_default();
+    // The first fault that prolongs the startup takes the later ones with it.
+    if fault.is_of_startup() && !plan.iter().any(|it| it.is_searched() && it.is_of_startup()) {
+        let moved: Vec<_> = plan.iter().map(|it| since_start_up(it, ready_at)).collect();
+        *plan = moved.try_into().expect("the IDs stay the same");
+    }
+    plan.push(fault.clone()).expect("each fault has a new ID");
 }

@@ -27,9 +27,10 @@ use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests};
-use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
+use disturbances::{Disturbance, LONG, Oracle, Place, add_fault, at_requests, at_suspensions};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
+use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::PlannedFault;
@@ -52,10 +53,10 @@ impl Places {
         trials.map(|(place, fault)| (&self.0[place], &self.0[place].disturbances[fault])).collect()
     }
 
-    fn config_of(&self, undisturbed: &SimConfig, trial: Trial) -> SimConfig {
+    fn config_of(&self, undisturbed: &SimConfig, ready_at: Time, trial: Trial) -> SimConfig {
         let mut config = undisturbed.clone();
         for (place, it) in self.steps(trial) {
-            config.plan.get_or_insert_default().push(it.fault.clone()).expect("each fault has a new ID");
+            add_fault(&mut config, &it.fault, ready_at);
             config.search.request_at = place.request_at;
         }
         config
@@ -77,8 +78,10 @@ impl Search {
         let requests = Requests::of(&first);
         let distinct = || requests.all.iter().filter(|it| it.is_first);
         let (of_requests, of_futures) = (at_requests(&requests, distinct(), oracle), at_suspensions(&first));
-        let extent = describe_extent(&requests, &of_requests, of_futures.len());
-        let mut places = Places(of_futures.into_iter().chain(of_requests).collect());
+        let (startup, ready_at) = (Requests::of_startup(&first), first.executables.ready_at);
+        let of_startup = at_requests(&startup, startup.all.iter().filter(|it| it.is_first), oracle);
+        let extent = describe_extent(&requests, &of_requests, of_startup.len(), of_futures.len());
+        let mut places = Places(of_futures.into_iter().chain(of_requests).chain(of_startup).collect());
         let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
         self.record_first_run(&first, places.0.is_empty() && !self.subject.is_ordinary());
 
@@ -98,7 +101,8 @@ impl Search {
             // A failure mode needs the results of all its runs.
             let round = Round { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
             let further;
-            (end, further) = walk.run(round, &places.counts(), &|trial| places.config_of(&config, trial), &follow);
+            (end, further) =
+                walk.run(round, &places.counts(), &|trial| places.config_of(&config, ready_at, trial), &follow);
             if end != End::Passed {
                 break;
             }
@@ -186,22 +190,21 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec
     at_requests(&requests, later.filter(is_of_recovery), oracle)
 }
 
-/// Describes the `places` at requests, the number of suspension points, and the limits of the search.
-fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize) -> String {
+/// Describes the `places` at requests, the numbers of those in the startup and of suspension points, and the limits of the search.
+fn describe_extent(requests: &Requests<'_>, places: &[Place], in_startup: usize, suspensions: usize) -> String {
     let left = |it: &Place| Some(requests.run.listing.ends_at?.saturating_since(it.request_at?));
     let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
     let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
-    let parts = [
+    let plural = |count: usize| if count == 1 { "" } else { "s" };
+    let kinds = [
         (!places.is_empty()).then(|| {
-            format!(
-                "{} distinct request{} ({} in all)",
-                places.len(),
-                if places.len() == 1 { "" } else { "s" },
-                requests.all.len()
-            )
+            format!("{} distinct request{} ({} in all)", places.len(), plural(places.len()), requests.all.len())
         }),
-        (suspensions > 0)
-            .then(|| format!("{}{suspensions} suspension points", if places.is_empty() { "" } else { " and " })),
+        (in_startup > 0).then(|| format!("{in_startup} request{} of the startup", plural(in_startup))),
+        (suspensions > 0).then(|| format!("{suspensions} suspension points")),
+    ];
+    let parts = [
+        Some(kinds.into_iter().flatten().collect::<Vec<_>>().join(" and ")),
         longest.map(|it| format!("; the end of DURING limits delays to {it:.1?}")),
         (unreadable > 0)
             .then(|| format!("; {unreadable} requests could not be decoded, and were told apart only by their order")),
