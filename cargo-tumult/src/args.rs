@@ -186,6 +186,9 @@ pub(crate) struct Run {
     /// Search strategy; `requests` injects faults at each distinct request of one run [default: as declared].
     #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests"])]
     pub(crate) search: Option<String>,
+    /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    #[arg(long, value_name = "PART")]
+    pub(crate) focus: Vec<String>,
     /// Disk model, which decides what survives a power loss [default: as declared, or ext4 for experiment files and
     /// posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]

@@ -185,6 +185,7 @@ fn variables(args: &Run, out: &Path) -> Vec<(&'static str, PathBuf)> {
     all.extend(args.jobs.map(|n| ("TUMULT_JOBS", n.to_string().into())));
     all.extend(args.time.iter().flat_map(|time| time_variables(time)));
     all.extend(args.search.as_ref().map(|kind| ("TUMULT_SEARCH", kind.into())));
+    all.extend(focus_variable(&args.focus));
     all.extend(args.strict.variable());
     all.extend(args.realism.variable());
     all.extend(args.disk.as_ref().map(|model| ("TUMULT_DISK", model.into())));
@@ -225,6 +226,12 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
 pub(crate) fn relative_path(path: &Path) -> PathBuf {
     let here = std::env::current_dir().ok();
     here.and_then(|here| path.strip_prefix(here).ok()).unwrap_or(path).to_owned()
+}
+
+/// Returns the variable for `--focus`. Commas separate its parts, and mean nothing between the words of a request.
+pub(crate) fn focus_variable(parts: &[String]) -> Option<(&'static str, PathBuf)> {
+    let parts: Vec<String> = parts.iter().map(|part| part.replace(',', " ")).collect();
+    (!parts.is_empty()).then(|| ("TUMULT_FOCUS", parts.join(",").into()))
 }
 
 #[cfg(test)]

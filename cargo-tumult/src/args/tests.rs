@@ -52,6 +52,7 @@ fn arguments_are_parsed() {
     assert_eq!(
         all,
         Run {
+            focus: vec![],
             search: None,
             strict: Strict::default(),
             message_format: messages::Format::Human,

@@ -206,6 +206,9 @@ pub(super) struct Search {
     /// hangs, duplicate writes and transactions left open, and list how the tests fail.
     #[arg(long = "search", value_name = "KIND", value_parser = ["requests"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
+    /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    #[arg(long, value_name = "PART", requires = "kind")]
+    focus: Vec<String>,
     /// Fail if a test fails with any fault of that search.
     #[arg(long, requires = "kind")]
     pub(super) must_pass: bool,
@@ -254,6 +257,7 @@ impl Search {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
         all.extend(self.kind.as_ref().map(|kind| ("TUMULT_SEARCH", kind.into())));
+        all.extend(crate::run::focus_variable(&self.focus));
         all.extend(self.strict.variable());
         all.extend(self.realism.variable());
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));

@@ -66,3 +66,21 @@ fn invalid_deployment_is_refused_with_a_fix() {
     }
     user.run("cargo tumult crash --deployment api/stack.toml --check true true").has(2, &["`crash` has one machine"]);
 }
+
+#[test]
+fn program_must_pass_after_an_interrupted_startup() {
+    let user = User::new("deployment startup");
+    let exec = |command: &str| {
+        let file = format!(
+            r#"title = "start"
+            servers = [{{ name = "db", kind = "redis" }}]
+            machines = [{{ name = "fill", command = "redis-cli -e -h db {command}", one_off = true }}]"#
+        );
+        user.run(&format!("echo '{file}' > start.toml"));
+        crate::requests::search(&user, "--deployment start.toml --focus startup", "test $($CLI -h db get n) = 1")
+    };
+    exec("set n 1").has(0, &["1 passed"]);
+    exec("incr n").has(1, &["the test must pass", "during startup"]);
+    exec("eval \\\"redis.call([[xadd]], [[log]], 1, 1, 1) redis.call([[set]], [[n]], 1)\\\" 0")
+        .has(1, &["fill cannot start again"]);
+}

@@ -13,6 +13,7 @@ mod greeting;
 mod primary_backup;
 mod reliable_broadcast;
 mod request_faults;
+mod request_series;
 mod requests;
 mod retrying_broadcast;
 mod settings;

@@ -66,7 +66,7 @@ fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
     let found = search(3, false);
     let report = found.report().unwrap();
     for part in [
-        "12 faults at 2 distinct requests (6 in all)",
+        "17 faults at 2 distinct requests (6 in all)",
         "cause 1 of 1",
         "breaks after",
         "is late for",
@@ -87,13 +87,13 @@ fn fail_fast_reports_the_same_failure_and_skips_the_rest() {
     assert_eq!(first.plan().unwrap(), all.plan().unwrap());
     assert!(first.report().unwrap().contains("the rest was skipped after the first failure"));
     assert!(first.runs() < all.runs());
-    assert_eq!(fast(true).runs(), 13);
+    assert_eq!(fast(true).runs(), 18);
 }
 
 #[test]
 fn further_requests_of_the_same_kinds_need_no_further_runs() {
     for found in [search(3, true), search(30, true)] {
-        assert_eq!((found.failure(), found.runs()), (None, 13));
+        assert_eq!((found.failure(), found.runs()), (None, 18));
     }
 }
 
@@ -176,10 +176,10 @@ fn other_failure_is_another_cause_with_a_replay_of_its_own() {
         assert!(sim.now().since_start() < SECOND, "too slow");
     };
     let found = Search::new("causes").requests().run(test);
-    let (first, second) = found.report().unwrap().split_once("cause 2 of 2: panicked: paid twice").unwrap();
-    assert!(first.contains("cause 1 of 2: panicked: too slow"));
+    let (first, second) = found.report().unwrap().split_once("cause 2 of 2: panicked: too slow").unwrap();
+    assert!(first.contains("cause 1 of 2: panicked: paid twice"));
     let token = second.split('"').find(|it| it.starts_with("tm1:")).unwrap();
-    assert!(Search::new("causes").replay(token).unwrap().run(test).report().unwrap().contains("paid twice"));
+    assert!(Search::new("causes").replay(token).unwrap().run(test).report().unwrap().contains("too slow"));
 }
 
 #[test]

@@ -148,3 +148,27 @@ fn new_release_must_start_again_too() {
     assert_cannot_start(&search(false));
     assert_passes(&search(true));
 }
+
+#[test]
+fn program_that_panics_at_the_injected_error_starts_again() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    let search = |is_repeatable: bool| {
+        Search::new("program").requests().run(move |sim: &mut Sim| {
+            sim.process("db", db);
+            let main = move || async move {
+                let mut stream = tokio::net::TcpStream::connect("db:1").await.unwrap();
+                stream.write_all(b"create x").await.unwrap();
+                assert!(stream.read_u8().await.unwrap() == b'y' || is_repeatable, "table x exists");
+                let _listener = tokio::net::TcpListener::bind("0.0.0.0:80").await.unwrap();
+                std::future::pending::<()>().await;
+            };
+            let web = sim.process("web", tumult_sim::process::tokio(main));
+            sim.ready_on_port(web, 80);
+            sim.client("user", || sleep(SECOND));
+            sim.run();
+        })
+    };
+    assert_cannot_start(&search(false));
+    assert_passes(&search(true));
+}

@@ -73,6 +73,8 @@ pub struct Search {
     pub(super) snapshots: Bytes,
     /// The time for which a search of requests continues after a failure, unless it has a time budget. `None` ends it at once.
     pub(super) after_failure: Option<Duration>,
+    /// The value of `TUMULT_FOCUS`, which replaces the focus of the test.
+    pub(super) focus: Option<String>,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
@@ -124,6 +126,7 @@ impl Search {
             isolation: Isolation::Auto,
             patience: PATIENCE,
             snapshots: snapshots::BUDGET,
+            focus: None,
             after_failure: Some(Duration::from_secs(60)),
             explains: None,
             confirms: Replays::Three,
@@ -155,6 +158,7 @@ impl Search {
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
+        search.focus.clone_from(&env.focus);
         if env.fails_fast {
             search = search.fail_fast();
         }

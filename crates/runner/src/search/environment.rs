@@ -73,6 +73,8 @@ pub(crate) struct Environment {
     pub(crate) searches_requests: bool,
     /// Whether that search ends at its first failure.
     pub(crate) fails_fast: bool,
+    /// The machines and the requests to which that search is restricted.
+    pub(crate) focus: Option<String>,
     /// Number of states at each crash point, if a search of these replaces the declared one.
     pub(crate) crash_states: Option<u32>,
     /// The model that overrides those of all disks.
@@ -146,6 +148,7 @@ impl Environment {
             .flatten(),
             searches_requests: parse(lookup, "TUMULT_SEARCH", |value| Ok(value == "requests"))? == Some(true),
             fails_fast: parse(lookup, "TUMULT_FAIL_FAST", switch)?.unwrap_or(false),
+            focus: trimmed_value(lookup, "TUMULT_FOCUS")?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
             realism: parse(lookup, "TUMULT_REALISM", |v| {
                 v.parse().map_err(|_| "expected `typical` or `adversarial`".into())

@@ -45,7 +45,7 @@ pub(crate) struct Injector {
     layers: Layers,
     log: Log,
     watches: Vec<requests::Watch>,
-    /// A fault that has just hit a request, and whether the sender was listening on a port.
+    /// A fault that has just hit a request, and [`Hit::was_serving`].
     last_hit: Option<(usize, bool)>,
     next_overlay: u32,
     outcomes: Vec<Outcome>,

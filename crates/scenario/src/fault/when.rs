@@ -1,5 +1,7 @@
 //! When a fault occurs: at a time, or on a condition.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::text::{parse_pattern, serde_time};
@@ -88,6 +90,15 @@ impl Condition {
     #[track_caller]
     pub fn during_startup(self) -> Self {
         self.narrowed(|pattern| pattern.is_of_startup = true)
+    }
+
+    /// Lets the fault occur `delay` after the match, such as while the receiver holds a long poll open.
+    ///
+    /// # Panics
+    /// Panics if the condition is a point.
+    #[track_caller]
+    pub fn plus(self, delay: Duration) -> Self {
+        self.narrowed(|pattern| pattern.delay = Some(delay))
     }
 
     #[track_caller]

@@ -14,6 +14,7 @@ mod rejection;
 mod transactions;
 
 use std::ops::Range;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,10 @@ pub struct Listing {
     pub ends_at: Option<Time>,
     /// Whether the period begins with the triggers of the test.
     pub begins_with_triggers: bool,
+    /// The clients whose timeout is known, each with that timeout.
+    pub timeouts: Vec<(u32, Duration)>,
+    /// The machines and the requests to which the test restricts a search.
+    pub focus: Vec<String>,
     /// The suspensions of cancellable futures in the period.
     pub suspensions: Vec<Suspension>,
     /// The index of the request that a fault has hit.

@@ -1,5 +1,7 @@
 //! [`Pattern`]: the words by which a condition recognizes a request.
 
+use std::time::Duration;
+
 use super::Exchange;
 use tumult_base::message::{Meaning, Message};
 use tumult_base::words;
@@ -17,6 +19,8 @@ pub struct Pattern {
     pub to: Option<String>,
     /// Whether it counts the requests of the startup, instead of the later ones.
     pub is_of_startup: bool,
+    /// The time from the match to the fault.
+    pub delay: Option<Duration>,
 }
 
 impl Pattern {

@@ -33,6 +33,10 @@ pub(super) struct Faults {
     pub(super) injected: u32,
     pub(super) triggers: Triggers,
     pub(super) period: super::requests::Period,
+    /// The clients whose timeout is known, each with that timeout.
+    pub(super) timeouts: Vec<(u32, Duration)>,
+    /// The arguments of [`Sim::focus`].
+    pub(super) focus: Vec<String>,
     /// The result of the inspection, if the run has had one.
     pub(super) inspected: Option<String>,
     pub(super) profiles: Vec<(Profile, Duration)>,

@@ -43,6 +43,9 @@ pub trait SimInternals {
     /// Makes a client the plain test, which can start `with_triggers` instead of after the startup.
     fn declare_test(&mut self, process: Process, with_triggers: bool);
 
+    /// Tells a search after which time a client gives up a request.
+    fn declare_timeout(&mut self, client: Process, timeout: Duration);
+
     /// Marks a process as ready once it has finished.
     fn ready_on_finish(&mut self, process: Process);
 
@@ -140,6 +143,10 @@ impl SimInternals for Sim {
 
     fn ready_on_finish(&mut self, process: Process) {
         Self::ready_on_finish(self, process);
+    }
+
+    fn declare_timeout(&mut self, client: Process, timeout: Duration) {
+        self.faults.timeouts.push((client.0, timeout));
     }
 
     fn selected_test(&self) -> Option<&str> {

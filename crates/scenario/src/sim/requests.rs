@@ -33,6 +33,15 @@ impl SimConfig {
 }
 
 impl Sim {
+    /// Restricts a request search to a part of the system. Further calls add to it, and `TUMULT_FOCUS` replaces it.
+    ///
+    /// `part` is the name of a process, for the requests that it sends or receives; `"startup"`; or the
+    /// [words](crate::fault::Condition::request) of a request, such as `"POST /orders"`. Words also select the calls that the
+    /// receiver makes before it replies.
+    pub fn focus(&mut self, part: impl Into<String>) {
+        self.faults.focus.push(part.into());
+    }
+
     /// Turns the tap on before the first connection, since a decoder must see it from its beginning.
     pub(super) fn tap_if_needed(&self) {
         let triggers = &self.faults.triggers;
@@ -96,6 +105,8 @@ impl Sim {
             early_faults,
             period: first_write..writes,
             ends_at,
+            timeouts: self.faults.timeouts.clone(),
+            focus: self.faults.focus.clone(),
             begins_with_triggers,
             suspensions,
             disturbed,

@@ -77,6 +77,7 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
             values.push(value);
         }
     }
+    lines.dedup();
     values.dedup();
     lines.extend((!values.is_empty()).then(|| format!("if that is expected, write `allow = {values:?}`")));
     let can_start = || deaths(sim).iter().all(|death| sim.describe_failed_start(death).is_none());

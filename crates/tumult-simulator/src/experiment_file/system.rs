@@ -57,6 +57,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             }
         }
     }
+    definition.focus.0.iter().for_each(|part| sim.focus(part));
     definition.spare.0.iter().for_each(|name| sim.spare(sim.process_named(name)));
     all
 }

@@ -64,3 +64,29 @@ fn mistakes_in_triggers_are_named() {
         assert!(ran.report.contains(message), "{message}\n{}", ran.report);
     }
 }
+
+/// Runs a file whose `one_off` machine has a migration as this `key`, which fails unless its `command` returns 1 or OK.
+fn migration(name: &str, keys: &str, key: &str, command: &str) -> Ran {
+    let old = if key == "upgrade" { "command = 'true'" } else { "" };
+    let script = format!("exec 3<>/dev/tcp/db/6379 && echo {command} >&3 && read <&3 && [[ $REPLY =~ 1|OK ]]");
+    let text = format!(
+        "title = 'migration'\nphases = {{ warmup = '0s', baseline = '1s', during = '1s' }}\n{keys}\nspare = 'db'\n\
+         servers = [{{ name = 'db', kind = 'redis', options = {{ hz = 1 }} }}]\n\
+         [[machines]]\nname = 'migrate'\none_off = true\n{key} = ['bash', '-c', {script:?}]\n{old}\n\
+         [[invariants]]\nid = 'INV_001'\ntitle = 'migrated'\nquery.redis = 'get schema'\nequals = '1'\nholds = 'at-end'"
+    );
+    run(name, text, &[("TUMULT_FAIL_FAST", "1"), ("TUMULT_EXPLAIN", "off"), ("TUMULT_STRICT", "1")])
+}
+
+#[test]
+fn interrupted_migration_must_succeed_when_it_runs_again() {
+    for (keys, key) in [
+        ("search = 'requests'\nfocus = 'startup'", "command"),
+        ("seeds = 6\nfaults = ['on reply \"schema\" during startup disconnect migrate']", "command"),
+        ("seeds = 1\nfaults = ['on reply \"schema\" by migrate kill migrate for 1s']", "command"),
+        ("search = 'requests'\nfaults = ['at 100ms upgrade migrate']", "upgrade"),
+    ] {
+        migration("migration.toml", keys, key, "SETNX schema 1").assert_fails_with(&["migrate cannot start again"]);
+        migration("migration.toml", keys, key, "SET schema 1").assert_finding("", "");
+    }
+}

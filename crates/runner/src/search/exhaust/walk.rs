@@ -1,4 +1,4 @@
-//! [`Walk`]: tries several faults at each point of one plain run. The points are crash points or requests.
+//! [`Walk`]: tries several faults at each point of one plain run. The points are crash points, or single faults at requests.
 
 use std::io::Write as _;
 use std::time::Instant;
@@ -63,7 +63,8 @@ impl<'a> Walk<'a> {
         begun: Instant,
     ) -> Self {
         let (SimConfig { seed, schedule, .. }, models) = (config, (config.search.disk, config.search.realism));
-        let identity = format!("{} {seed} {schedule} {models:?} {:?}", search.subject.id, search.bounds);
+        let identity =
+            format!("{} {seed} {schedule} {models:?} {:?} {:?}", search.subject.id, search.bounds, search.focus);
         let progress = Progress::new(search.folder.as_deref(), &identity, &first, unit, begun);
         let digests = vec![(0, search.digest(0, config, first))];
         Self {
@@ -144,12 +145,6 @@ impl<'a> Walk<'a> {
             self.progress.clear();
         }
         (if has_failed { End::Failed } else { End::Passed }, followed)
-    }
-
-    /// Returns the point of each fault that was tried although the walk has not finished that point.
-    pub(super) fn unfinished_points(&self) -> impl Iterator<Item = usize> {
-        let points = self.digests[1..].iter().map(|(number, _)| self.trials[*number as usize - 1].0);
-        points.filter(|point| *point >= self.done)
     }
 
     /// Returns the runs that have failed with a fault of the search.

@@ -103,7 +103,7 @@ impl Injector {
 
     /// Whether a fault affects a process of `core` itself, and not only links.
     pub(super) fn affects_process_of(&self, n: usize, core: &ProcessSet) -> bool {
-        matches!(self.faults[n].compiled.action, Some(Action::Withhold(sender)) if core.contains(sender))
+        matches!(self.faults[n].compiled.action, Some(Action::Withhold(sender) | Action::Disconnect(sender)) if core.contains(sender))
             || self.faults[n].compiled.all().any(|effect| match effect {
                 Effect::Overlay { .. } | Effect::Lift(_) => false,
                 // Rules may decide about any packet, and any process may look up a name.

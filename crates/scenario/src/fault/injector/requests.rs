@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Injector, WRITE_CUE, known, note};
+use super::{Armed, Injector, WRITE_CUE, caused_by, known, note};
 use crate::fault::compile::{Action, Compiled, compile};
 use crate::fault::outcome::Step;
 use crate::fault::{PlannedFault, When};
@@ -14,13 +14,16 @@ use crate::sim::PlannedFaultInternals as _;
 use tumult_base::ProcessId;
 use tumult_kernel::world::World;
 
+/// Maximum number of further connections that one `disconnect` breaks, since a client may retry without a pause.
+const REPEATS_MAX: usize = 100;
+
 /// A fault that has occurred at a request.
 #[derive(Clone, Copy)]
 pub(crate) struct Hit<'a> {
     pub(crate) fault: &'a PlannedFault,
     pub(crate) sender: ProcessId,
-    /// Whether the sender was listening on a port before the fault.
-    pub(crate) was_listening: bool,
+    /// Whether the sender was listening on a port before the fault, or was shutting down for an upgrade.
+    pub(crate) was_serving: bool,
 }
 
 /// A fault that waits.
@@ -31,6 +34,8 @@ pub(super) struct Watch {
     since: u64,
     /// The requests that have matched.
     counted: BTreeSet<usize>,
+    /// Number of the requests that have made it due.
+    hits: usize,
 }
 
 impl Watch {
@@ -44,7 +49,7 @@ impl Watch {
             && is(*to, exchange.receiver)
             && pattern.matches(exchange, all)
             && self.counted.insert(index)
-            && self.counted.len() as u64 == condition.nth
+            && self.counted.len() as u64 >= condition.nth
     }
 
     /// Counts the requests so far for the fault that has taken the place of its own.
@@ -59,30 +64,54 @@ impl Injector {
     /// Lets the fault with this index wait for its request.
     pub(super) fn watch(&mut self, world: &mut World, fault: usize) {
         let since = self.read_requests(world).writes;
-        self.watches.push(Watch { fault, since, counted: BTreeSet::new() });
+        self.watches.push(Watch { fault, since, counted: BTreeSet::new(), hits: 0 });
         world.net.tcp.common.tap.get_or_insert_default().cue = Some(WRITE_CUE);
     }
 
     /// Brings the log up to date, and makes the faults due that have waited for its new messages.
     pub(crate) fn read_requests(&mut self, world: &mut World) -> &mut Log {
         let Some(tap) = &mut world.net.tcp.common.tap else { return &mut self.log };
-        self.watches.retain(|it| self.outcomes[it.fault].skipped.is_none());
+        self.watches
+            .retain(|it| self.outcomes[it.fault].skipped.is_none() && self.outcomes[it.fault].healed_at.is_none());
         tap.cue.take_if(|_| self.watches.is_empty());
         for write in std::mem::take(&mut tap.writes) {
             for index in self.log.add(&write) {
-                let is_due = |it: &mut Watch| it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges);
-                for Watch { fault, .. } in self.watches.extract_if(.., is_due).collect::<Vec<_>>() {
-                    self.faults[fault].request = Some(index);
-                    world.cue_now(super::INJECTOR_CUE | fault as u32);
-                }
+                let mut watches = std::mem::take(&mut self.watches);
+                watches.retain_mut(|it| {
+                    !it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges) || self.hit(world, it, index)
+                });
+                self.watches = watches;
             }
         }
         &mut self.log
     }
 
+    /// Lets a fault hit the request with this `index`. Returns whether it waits for further ones.
+    fn hit(&mut self, world: &mut World, watch: &mut Watch, index: usize) -> bool {
+        let (armed, outcome) = (&mut self.faults[watch.fault], &self.outcomes[watch.fault]);
+        let Exchange { sender, connection, .. } = self.log.exchanges[index];
+        let disconnects = matches!(armed.compiled.action, Some(Action::Disconnect(it)) if it.0 == sender);
+        if armed.request.is_none() {
+            armed.request = Some(index);
+            let cue = super::INJECTOR_CUE | watch.fault as u32;
+            match armed.compiled.request.as_ref().and_then(|(_, pattern)| pattern.delay) {
+                Some(delay) => world.cue_at(world.now() + delay, cue),
+                None => world.cue_now(cue),
+            }
+        } else if disconnects && outcome.is_active() {
+            caused_by(world, armed.event, |world| {
+                world.net.streams(&mut world.core, |tcp, core| tcp.disconnect(core, connection))
+            });
+        }
+        watch.hits += 1;
+        matches!(armed.compiled.action, Some(Action::Disconnect(_)))
+            && outcome.fault.lasts.is_some()
+            && watch.hits <= REPEATS_MAX
+    }
+
     /// Gives a fault whose request has come the overlays and the event that others get when they are armed.
     pub(super) fn plan_late(&mut self, world: &mut World, n: usize) {
-        self.last_hit = self.sender_of(n).map(|it| (n, world.net.tcp.common.ports.listening(it).next().is_some()));
+        self.last_hit = self.sender_of(n).map(|sender| (n, self.is_serving(world, sender)));
         let (armed, fault) = (&mut self.faults[n], &self.outcomes[n].fault);
         armed.compiled = compile((n, fault), &known(world), &mut self.next_overlay).expect("it has compiled before");
         armed.event = world.core.trace.next_event();
@@ -98,8 +127,14 @@ impl Injector {
 
     /// Returns the fault that has hit a request since the last call.
     pub(crate) fn take_hit(&mut self) -> Option<Hit<'_>> {
-        let (n, was_listening) = self.last_hit.take().filter(|(n, _)| self.outcomes[*n].skipped.is_none())?;
-        Some(Hit { fault: &self.outcomes[n].fault, sender: self.sender_of(n)?, was_listening })
+        let (n, was_serving) = self.last_hit.take().filter(|(n, _)| self.outcomes[*n].skipped.is_none())?;
+        Some(Hit { fault: &self.outcomes[n].fault, sender: self.sender_of(n)?, was_serving })
+    }
+
+    fn is_serving(&self, world: &World, process: ProcessId) -> bool {
+        let replaces = |armed: &Armed| matches!(armed.compiled.action, Some(Action::Install(it, _)) if it == process);
+        world.net.tcp.common.ports.listening(process).next().is_some()
+            || self.faults.iter().zip(&self.outcomes).any(|(armed, outcome)| outcome.is_active() && replaces(armed))
     }
 
     fn sender_of(&self, n: usize) -> Option<ProcessId> {
@@ -111,7 +146,7 @@ impl Injector {
         let waiting =
             self.faults.iter().enumerate().filter(|(_, it)| it.compiled.request.is_some() && it.request.is_none());
         waiting.filter_map(move |(fault, armed)| {
-            let (all, mut watch) = (&self.log.exchanges, Watch { fault, since: 0, counted: BTreeSet::new() });
+            let (all, mut watch) = (&self.log.exchanges, Watch { fault, since: 0, counted: BTreeSet::new(), hits: 0 });
             let is_due = (0..all.len()).filter(|index| watch.count(&armed.compiled, *index, all)).count() > 0;
             (is_due && all[*watch.counted.last()?].position < position).then_some(&self.outcomes[fault].fault)
         })

@@ -140,12 +140,11 @@ family! {
         /// The connection of one request breaks.
         kind: Disconnect = "disconnect" in Network,
         text: [PROCESS],
-        instant: "only the program can reconnect; remove `for`",
         weight: 0,
         draw: |d| What::Disconnect(d.target()),
         effects: |m| m.action = Some(Action::Disconnect(*process)),
         /// Resets one connection at both ends: that of the request for which the fault has [waited](super::Condition::request).
-        /// `process` must be its sender.
+        /// `process` must be its sender. With [`lasting`](Self::lasting), up to 100 further matches in that time are hit too.
         pub fn disconnect(process: ProcessId);
     }
 

@@ -166,6 +166,8 @@ impl Tokens {
             } else if self.accept_word("during") {
                 self.keyword("startup", "the rest of the fault")?;
                 pattern.is_of_startup = true;
+            } else if self.accept_word("plus") {
+                pattern.delay = Some(self.span("a duration, such as 50ms")?);
             } else if self.accept_word("by") {
                 *by = Some(self.process()?);
             } else {

@@ -51,6 +51,7 @@ impl fmt::Display for Pattern {
             ("after", self.after.as_deref().map(quoted)),
             ("to", self.to.as_deref().map(name)),
             ("during", self.is_of_startup.then(|| "startup".into())),
+            ("plus", self.delay.map(|delay| print(nanos(delay)))),
         ];
         clauses.into_iter().try_for_each(|(word, text)| text.map_or(Ok(()), |text| write!(f, " {word} {text}")))
     }

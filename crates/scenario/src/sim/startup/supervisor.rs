@@ -92,13 +92,9 @@ impl Supervisor {
     }
 
     /// Returns the conditions of a new release that is still starting. It may print other lines than the old one.
-    fn unmet_by_new_release(
-        &self,
-        run: &Run,
-        Hit { sender: process, was_listening, .. }: Hit<'_>,
-    ) -> Option<Readiness> {
+    fn unmet_by_new_release(&self, run: &Run, Hit { sender: process, was_serving, .. }: Hit<'_>) -> Option<Readiness> {
         let (Readiness { ports, finishes, limit, .. }, world) = (self.declared.get(&process)?, run.world.borrow());
-        let is_starting = *finishes || !ports.is_empty() && !was_listening;
+        let is_starting = *finishes || !ports.is_empty() && !was_serving;
         (is_starting && world.processes.get(process).release == Some(Release::New)).then(|| Readiness {
             ports: ports.clone(),
             finishes: *finishes,

@@ -80,6 +80,9 @@ pub(super) struct Definition {
     pub(super) outer_test: Option<&'static str>,
     /// The search to run instead of seeds.
     pub(super) search: Option<Search>,
+    /// Restricts a request search to these machines, to `startup`, or to the requests with these words.
+    #[serde(default)]
+    pub(super) focus: Names,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
     pub(super) max_faults: Option<u32>,
     /// The clients that put load on the system.

@@ -47,6 +47,9 @@ fn describe_fault(outcome: &Outcome, disturbed: &Exchange, run: &RunOutcome) -> 
         What::Withhold(process) if process == sender => {
             span.map_or_else(|| "the reply never arrives".into(), |span| format!("the reply is {span} late"))
         }
+        What::Disconnect(_) if outcome.fault.lasts.is_some() => {
+            format!("the connection breaks at each such request{during}")
+        }
         What::Disconnect(_) => "the connection breaks".into(),
         What::Reject(_) => "the request gets a retryable error".into(),
         What::Reset(process) => format!("the connections of {process} break"),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::time::Duration;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
@@ -78,7 +79,17 @@ impl<'a> Requests<'a> {
 
     /// Returns the condition that becomes true at this moment of a request.
     pub(super) fn condition(&self, request: &Request<'_>, moment: Moment) -> Condition<String> {
-        let pattern = Pattern { is_of_startup: self.is_of_startup, ..self.pattern(request, moment) };
+        self.delayed_condition(request, moment, None)
+    }
+
+    /// The same for the time `delay` after that moment.
+    pub(super) fn delayed_condition(
+        &self,
+        request: &Request<'_>,
+        moment: Moment,
+        delay: Option<Duration>,
+    ) -> Condition<String> {
+        let pattern = Pattern { is_of_startup: self.is_of_startup, delay, ..self.pattern(request, moment) };
         let counted = Some(self.period.start)..=pattern.position(request.exchange);
         let until = self.all.iter().filter(|it| counted.contains(&pattern.position(it.exchange)));
         let nth = until.filter(|it| self.matches(&pattern, request, it)).count();
@@ -120,9 +131,27 @@ impl<'a> Requests<'a> {
 
     /// Returns the process that waits for the sender of a request, which probably handles a request of its own.
     pub(super) fn caller(&self, request: &Request<'_>) -> Option<u32> {
-        let mut earlier = self.run.listing.exchanges[..request.index].iter();
-        let handled = earlier.rfind(|it| it.receiver == request.exchange.sender)?;
-        (handled.reply.as_ref()?.position > request.exchange.reply.as_ref()?.position).then_some(handled.sender)
+        Some(self.run.listing.exchanges[self.handled_during(request.index)?].sender)
+    }
+
+    /// Returns the index of the request that the sender of the one with this `index` probably handles.
+    fn handled_during(&self, index: usize) -> Option<usize> {
+        let all = &self.run.listing.exchanges;
+        let handled = all[..index].iter().rposition(|it| it.receiver == all[index].sender)?;
+        (all[handled].reply.as_ref()?.position > all[index].reply.as_ref()?.position).then_some(handled)
+    }
+
+    /// Returns the delay of a request after which its outermost caller just gets its reply in time.
+    pub(super) fn tolerated_delay(&self, request: &Request<'_>) -> Option<Duration> {
+        /// The timeout that is assumed for a program, whose own is unknown.
+        const TIMEOUT: Duration = Duration::from_secs(1);
+        let callers = std::iter::successors(self.handled_during(request.index), |index| self.handled_during(*index));
+        let outermost = &self.run.listing.exchanges[callers.last()?];
+        let known = self.run.listing.timeouts.iter().filter(|(client, _)| *client == outermost.sender);
+        let timeout = known.map(|(_, timeout)| *timeout).min().unwrap_or(TIMEOUT);
+        let left = timeout.saturating_sub(outermost.reply.as_ref()?.ended.saturating_since(outermost.sent));
+        // The margin of 5 % is for the network.
+        Some(Duration::from_millis((left / 20 * 19).as_millis() as u64)).filter(|delay| !delay.is_zero())
     }
 }
 

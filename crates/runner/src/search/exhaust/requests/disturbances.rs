@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests, describe};
-use super::shape::{ends_session, only_prepares};
+use super::focus::Focus;
+use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::walk::Trial;
 use tumult_base::Time;
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
@@ -12,10 +13,10 @@ use tumult_scenario::requests::Rejection;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, since_start_up};
 
 /// A short delay exceeds many timeouts but few limits of retries, and a long one most timeouts and leases.
-const SHORT: Duration = Duration::from_secs(2);
+pub(super) const SHORT: Duration = Duration::from_secs(2);
 pub(super) const LONG: Duration = Duration::from_secs(65);
 /// The time for which a killed machine stays down.
-const DOWNTIME: Duration = Duration::from_secs(1);
+pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
 /// Number of waits of one future that are told apart by their order, if they have the same stack.
 const TURNS_MAX: u32 = 64;
 
@@ -27,6 +28,16 @@ pub(super) struct Place {
     pub(super) disturbances: Vec<Disturbance>,
     /// For a second fault, the trial in whose run the place lies.
     pub(super) follows: Option<Trial>,
+    /// Whether its faults come early, as those of a write do.
+    pub(super) is_urgent: bool,
+}
+
+impl Place {
+    pub(super) fn at(requests: &Requests<'_>, request: &Request<'_>, disturbances: Vec<Disturbance>) -> Self {
+        let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
+        let words = describe(requests.run, request.exchange) + &context;
+        Self { words, request_at: Some(request.exchange.sent), disturbances, follows: None, is_urgent: false }
+    }
 }
 
 /// One fault at a place.
@@ -47,7 +58,18 @@ pub(super) enum Oracle {
     Comparison,
 }
 
-/// Returns the places at the `chosen` requests.
+impl Oracle {
+    /// Returns whether a process belongs to the system under test.
+    pub(super) fn covers(self, run: &RunOutcome, process: u32) -> bool {
+        self != Self::File || run.executables.launched.contains(&process)
+    }
+
+    pub(super) fn can_stop(self, run: &RunOutcome, process: u32) -> bool {
+        self != Self::Comparison && self.covers(run, process) && run.roles.servers.contains(&process)
+    }
+}
+
+/// Returns the places at the first of the `chosen` requests of each shape.
 pub(super) fn at_requests<'a>(
     requests: &Requests<'_>,
     chosen: impl Iterator<Item = &'a Request<'a>>,
@@ -60,6 +82,9 @@ pub(super) fn at_requests<'a>(
             request.is_sent && known.insert(request.shape.unanswered()),
             request.is_answered && known.insert(request.shape.clone()),
         ];
+        if is_new == [false; 2] {
+            return None;
+        }
         let conditions = [Moment::Request, Moment::Reply]
             .map(|it| std::cell::LazyCell::new(move || requests.condition(request, it)));
         let all = faults(requests, request, oracle).into_iter().filter(|(_, moment, ..)| is_new[*moment as usize]);
@@ -67,16 +92,10 @@ pub(super) fn at_requests<'a>(
             words,
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
         });
-        let exchange = request.exchange;
-        let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
-        Place {
-            words: describe(requests.run, exchange) + &context,
-            request_at: Some(exchange.sent),
-            disturbances: disturbances.collect(),
-            follows: None,
-        }
+        let is_urgent = may_write(request.exchange) && oracle.covers(requests.run, request.exchange.sender);
+        Some(Place { is_urgent, ..Place::at(requests, request, disturbances.collect()) })
     };
-    chosen.filter(|it| !ends_session(it.exchange)).map(place).filter(|it| !it.disturbances.is_empty()).collect()
+    chosen.filter(|it| !ends_session(it.exchange)).filter_map(place).filter(|it| !it.disturbances.is_empty()).collect()
 }
 
 /// Returns the words, the moment, the effect and the duration of each fault for a request.
@@ -91,12 +110,9 @@ fn faults(
     let has_reply = request.is_answered;
     let (before, after) = (Moment::Request, if has_reply { Moment::Reply } else { Moment::Request });
 
-    let is_of_system = |process: u32| oracle != Oracle::File || run.executables.launched.contains(&process);
-    let (is_tested, has_checks) = (is_of_system(exchange.sender), oracle != Oracle::Comparison);
+    let (is_tested, has_checks) = (oracle.covers(run, exchange.sender), oracle != Oracle::Comparison);
     // A crash at a mere preparation equals one at the request before it.
-    let can_stop = |process: u32| {
-        has_checks && is_of_system(process) && run.roles.servers.contains(&process) && !only_prepares(exchange)
-    };
+    let can_stop = |process: u32| oracle.can_stop(run, process) && !only_prepares(exchange);
     let has_time = end.saturating_since(exchange.sent) > SHORT;
     let mut all = vec![];
     if is_tested {
@@ -117,6 +133,9 @@ fn faults(
     }
     if is_tested && has_checks && !only_prepares(exchange) {
         all.push(("the link stalls after", after, What::Hold(Between::Two(sender(), receiver())), Some(LONG)));
+        if let Some(delay) = requests.tolerated_delay(request).filter(|delay| has_reply && *delay < LONG) {
+            all.push(("the reply is just in time for", after, What::Withhold(sender()), Some(delay)));
+        }
     }
     if can_stop(exchange.sender) {
         all.push(("the sender is killed after", after, What::Kill(sender()), Some(DOWNTIME)));
@@ -124,6 +143,9 @@ fn faults(
     }
     if can_stop(exchange.receiver) {
         all.push(("the receiver is killed after", after, What::Kill(receiver()), Some(DOWNTIME)));
+        if may_write(exchange) {
+            all.push(("the receiver loses power after", after, What::PowerLoss(receiver()), Some(DOWNTIME)));
+        }
     }
     if requests.is_of_startup {
         // No client waits for a start, so only the faults that can leave it half done are worth a run from scratch.
@@ -135,9 +157,9 @@ fn faults(
 }
 
 /// Returns the places at the distinct suspension points of a run.
-pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
+pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> {
     let (mut known, mut visits, mut places) = (BTreeSet::new(), BTreeMap::new(), vec![]);
-    for it in &run.listing.suspensions {
+    for it in run.listing.suspensions.iter().filter(|it| focus.includes_future(it)) {
         let nth = visits.entry((it.process, &it.point)).and_modify(|count| *count += 1).or_insert(1);
         if known.insert((it.process, &it.point, it.stack, it.turn.min(TURNS_MAX))) {
             let process = &run.process_names[it.process as usize];
@@ -154,6 +176,7 @@ pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
                 request_at: None,
                 disturbances,
                 follows: None,
+                is_urgent: true,
             });
         }
     }
@@ -161,7 +184,12 @@ pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
 }
 
 /// Returns a further fault for the plan of a run, which is armed when the period of its condition begins.
-fn planned(run: &RunOutcome, condition: Condition<String>, what: What, lasts: Option<Duration>) -> PlannedFault {
+pub(super) fn planned(
+    run: &RunOutcome,
+    condition: Condition<String>,
+    what: What,
+    lasts: Option<Duration>,
+) -> PlannedFault {
     let number = 1 + run.plan.iter().filter(|it| it.is_searched()).count();
     let origin = match condition.pattern() {
         Some(pattern) if pattern.is_of_startup => "s",

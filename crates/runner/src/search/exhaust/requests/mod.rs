@@ -1,16 +1,19 @@
 //! A search of requests: disturbs each distinct request of one run in several ways, cancels futures at each of their
 //! suspension points, and continues after a failure.
 //!
-//! `distinct` finds a request of each `shape`, `disturbances` has the faults for it, `causes` lists the findings, and
-//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` with the undisturbed run adds to
-//! its own verdict. The command supplies the check of its `retries`.
+//! `distinct` finds a request of each `shape` within the `focus`. `disturbances` and `series` have the faults for it, which
+//! `order` sorts. `causes` lists the findings, and `cause_lines` describes one. An ordinary test does not expect faults, so a
+//! `comparison` with the undisturbed run adds to its own verdict. The command supplies the check of its `retries`.
 
 mod cause_lines;
 mod causes;
 mod comparison;
 mod distinct;
 mod disturbances;
+mod focus;
+mod order;
 mod retries;
+mod series;
 mod shape;
 
 use std::collections::BTreeSet;
@@ -26,8 +29,9 @@ pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
-use distinct::{Request, Requests};
+use distinct::{Request, Requests, is_starting};
 use disturbances::{Disturbance, LONG, Oracle, Place, add_fault, at_requests, at_suspensions};
+use focus::Focus;
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::Time;
@@ -40,17 +44,25 @@ const NO_REQUESTS: &str = "the search has no requests: while a fault can occur, 
                            TCP, and no `cancellable` future waits; add a workload, lengthen DURING, or use another search";
 
 /// The places of a search.
-struct Places(Vec<Place>);
+#[derive(Default)]
+struct Places {
+    all: Vec<Place>,
+    /// Their faults in the order of the search. Each is one point of the walk.
+    trials: Vec<Trial>,
+}
 
 impl Places {
-    fn counts(&self) -> Vec<usize> {
-        self.0.iter().map(|place| place.disturbances.len()).collect()
+    /// Adds places, whose faults follow all others.
+    fn extend(&mut self, further: impl IntoIterator<Item = Place>) {
+        let first = self.all.len();
+        self.all.extend(further);
+        self.trials.extend(order::trials(&self.all, first));
     }
 
     /// Returns the faults of a trial, in their order.
     fn steps(&self, trial: Trial) -> Vec<(&Place, &Disturbance)> {
-        let trials = self.0[trial.0].follows.into_iter().chain([trial]);
-        trials.map(|(place, fault)| (&self.0[place], &self.0[place].disturbances[fault])).collect()
+        let trials = self.all[trial.0].follows.into_iter().chain([trial]);
+        trials.map(|(place, fault)| (&self.all[place], &self.all[place].disturbances[fault])).collect()
     }
 
     fn config_of(&self, undisturbed: &SimConfig, ready_at: Time, trial: Trial) -> SimConfig {
@@ -75,15 +87,10 @@ impl Search {
         config.search.lists_requests = true;
         let first = runner.run_one(&config, false, Padding::NONE);
         runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &first));
-        let requests = Requests::of(&first);
-        let distinct = || requests.all.iter().filter(|it| it.is_first);
-        let (of_requests, of_futures) = (at_requests(&requests, distinct(), oracle), at_suspensions(&first));
-        let (startup, ready_at) = (Requests::of_startup(&first), first.executables.ready_at);
-        let of_startup = at_requests(&startup, startup.all.iter().filter(|it| it.is_first), oracle);
-        let extent = describe_extent(&requests, &of_requests, of_startup.len(), of_futures.len());
-        let mut places = Places(of_futures.into_iter().chain(of_requests).chain(of_startup).collect());
-        let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
-        self.record_first_run(&first, places.0.is_empty() && !self.subject.is_ordinary());
+        let (requests, ready_at) = (Requests::of(&first), first.executables.ready_at);
+        let (mut places, extent) = self.first_places(&requests, oracle);
+        let usual: BTreeSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();
+        self.record_first_run(&first, places.all.is_empty() && !self.subject.is_ordinary());
 
         let runner = Runner {
             stops_at_failure: self.after_failure.is_none(),
@@ -91,26 +98,25 @@ impl Search {
             ..runner.without_deadline()
         };
         let max_faults = self.bounds.faults.unwrap_or(1);
-        let mut walk = Walk::new((self, &runner), (&config, first), "requests and suspension points", begun);
+        let mut walk = Walk::new((self, &runner), (&config, first), "faults", begun);
         let mut end = End::Passed;
         for faults in 1..=max_faults {
             let follow = |run: &RunOutcome| {
                 self.record_omissions(run);
-                if faults < max_faults { in_recovery(run, &usual, oracle) } else { vec![] }
+                if faults < max_faults { in_recovery(run, &Focus::of(self, run), &usual, oracle) } else { vec![] }
             };
             // A failure mode needs the results of all its runs.
             let round = Round { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
+            let config_of = |(point, _): Trial| places.config_of(&config, ready_at, places.trials[point]);
             let further;
-            (end, further) =
-                walk.run(round, &places.counts(), &|trial| places.config_of(&config, ready_at, trial), &follow);
+            (end, further) = walk.run(round, &vec![1; places.trials.len()], &config_of, &follow);
             if end != End::Passed {
                 break;
             }
-            places.0.extend(
-                further
-                    .into_iter()
-                    .flat_map(|(trial, all)| all.into_iter().map(move |it| Place { follows: Some(trial), ..it })),
-            );
+            for ((point, _), all) in further {
+                let follows = Some(places.trials[point]);
+                places.extend(all.into_iter().map(|it| Place { follows, ..it }));
+            }
         }
         if end == End::Failed {
             // A test that only passes on the injected error must not get the report.
@@ -118,6 +124,23 @@ impl Search {
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)
+    }
+
+    /// Returns the places of the undisturbed run, and describes their extent.
+    fn first_places(&self, requests: &Requests<'_>, oracle: Oracle) -> (Places, String) {
+        let run = requests.run;
+        let (focus, startup) = (Focus::of(self, run), Requests::of_startup(run));
+        focus.record(self);
+        let chosen = || requests.all.iter().filter(|it| focus.includes(it.index));
+        let starting = startup.all.iter().filter(|it| focus.includes(it.index) && is_starting(run, it.exchange));
+        let (of_requests, of_futures) = (at_requests(requests, chosen(), oracle), at_suspensions(run, &focus));
+        let of_startup = at_requests(&startup, starting, oracle);
+        let extent = describe_extent(requests, &of_requests, of_startup.len(), of_futures.len());
+        let mut places = Places::default();
+        places.extend(
+            [of_futures, of_requests, series::in_series(requests, chosen(), oracle), of_startup].into_iter().flatten(),
+        );
+        (places, extent)
     }
 
     /// Records an undisturbed run that `lacks_places`, or that already shows the bug of its failure mode.
@@ -138,25 +161,28 @@ impl Search {
     }
 
     fn describe_result(&self, walk: &Walk<'_>, places: &Places, end: End, extent: &str) -> String {
-        let count = |places: &[Place], is_pair: bool| -> usize {
-            places.iter().filter(|it| it.follows.is_some() == is_pair).map(|it| it.disturbances.len()).sum()
+        let count = |trials: &[Trial], is_pair: bool| {
+            trials.iter().filter(|(place, _)| places.all[*place].follows.is_some() == is_pair).count()
         };
-        let begun = |is_pair| walk.unfinished_points().filter(|it| places.0[*it].follows.is_some() == is_pair).count();
-        let tried = |is_pair| count(&places.0[..walk.done], is_pair) + begun(is_pair);
-        let share = |is_pair| match (tried(is_pair), count(&places.0, is_pair)) {
+        let share = |is_pair| match (count(&places.trials[..walk.done], is_pair), count(&places.trials, is_pair)) {
             (done, all) if done < all => format!("{done} of {all}"),
             (_, all) => all.to_string(),
         };
-        let pairs =
-            if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
+        let pairs = if count(&places.trials, true) > 0 {
+            format!(" and {} pairs of faults", share(true))
+        } else {
+            String::new()
+        };
         let reason = if self.after_failure.is_none() && end == End::Failed {
             "was skipped after the first failure"
         } else {
             "needs more `--time`"
         };
-        let left = places.0.get(walk.done).map(|next| format!("; the rest {reason}, starting at {}", next.words));
+        let next = places.trials.get(walk.done).map(|(place, _)| &places.all[*place]);
+        let left = next.map(|next| format!("; the rest {reason}, starting at {}", next.words));
         let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
-        let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
+        let findings =
+            walk.failures().map(|((point, _), run)| Finding { steps: places.steps(places.trials[point]), run });
         let causes = causes::describe(&self.subject, findings).join("\n");
         let has_hung = walk.failures().any(|(_, run)| run.failure.as_deref().is_some_and(Failure::is_hang))
             || self.state.ledger().misses(Obligation::Hang).next().is_some();
@@ -177,7 +203,7 @@ fn record_omission(ledger: &mut Ledger, fault: &PlannedFault) {
 
 /// Returns the places of a run's recovery from its fault: the repetition of the disturbed request, and each later one that
 /// has none of the `usual` shapes.
-fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec<Place> {
+fn in_recovery(run: &RunOutcome, focus: &Focus<'_>, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec<Place> {
     let requests = Requests::of(run);
     let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
     let Some(disturbed) = later.next() else { return vec![] };
@@ -185,7 +211,7 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec
     let mut known = BTreeSet::new();
     let is_of_recovery = |it: &&Request<'_>| {
         let is_unusual = !usual.contains(&it.shape) || it.shape.unanswered() == disturbed.shape.unanswered();
-        Some(it.exchange.sent) >= fault_at && is_unusual && known.insert(it.shape.clone())
+        Some(it.exchange.sent) >= fault_at && is_unusual && focus.includes(it.index) && known.insert(it.shape.clone())
     };
     at_requests(&requests, later.filter(is_of_recovery), oracle)
 }

@@ -85,6 +85,19 @@ pub(super) fn only_prepares(exchange: &Exchange) -> bool {
     consists_of(exchange, &[Meaning::Setup, Meaning::Preparation, Meaning::Description])
 }
 
+/// Returns whether a request probably commits, writes or calls another service. This only selects and orders faults.
+pub(super) fn may_write(exchange: &Exchange) -> bool {
+    const READS: [&str; 6] = ["SELECT", "WITH", "SHOW", "SET", "SAVEPOINT", "RELEASE"];
+    let writes = |operation: &Operation| match operation.verb {
+        _ if !operation.targets.is_empty() => true,
+        Verb::Commit | Verb::Procedure | Verb::Idempotent => true,
+        // A change of the schema has no targets.
+        Verb::Statement => !READS.contains(&operation.kind.split(' ').next().unwrap_or_default()),
+        _ => false,
+    };
+    exchange.operations().any(writes) || exchange.operations().next().is_none() && !only_prepares(exchange)
+}
+
 pub(super) fn ends_session(exchange: &Exchange) -> bool {
     consists_of(exchange, &[Meaning::Goodbye])
 }

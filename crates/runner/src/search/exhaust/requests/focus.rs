@@ -1,0 +1,83 @@
+//! [`Focus`]: the machines and the requests to which the user restricts a search.
+
+use crate::search::builder::Search;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::suspensions::Suspension;
+use tumult_scenario::requests::{Exchange, Pattern};
+use tumult_scenario::sim::RunOutcome;
+
+/// The part that stands for all requests of the startup, unless a machine has this name.
+const STARTUP: &str = "startup";
+
+/// The selected places of one run. Without a restriction, it includes all.
+pub(super) struct Focus<'a> {
+    run: &'a RunOutcome,
+    /// Each part, and whether it selects each request.
+    parts: Vec<(&'a str, Vec<bool>)>,
+}
+
+impl<'a> Focus<'a> {
+    pub(super) fn of(search: &'a Search, run: &'a RunOutcome) -> Self {
+        let parts: Vec<&str> = match &search.focus {
+            Some(list) => list.split(',').map(str::trim).filter(|part| !part.is_empty()).collect(),
+            None => run.listing.focus.iter().map(String::as_str).collect(),
+        };
+        Self { run, parts: parts.into_iter().map(|part| (part, selected_by(part, run))).collect() }
+    }
+
+    /// Returns whether the search covers the exchange with this `index`.
+    pub(super) fn includes(&self, index: usize) -> bool {
+        self.parts.is_empty() || self.parts.iter().any(|(_, selected)| selected[index])
+    }
+
+    pub(super) fn includes_future(&self, suspension: &Suspension) -> bool {
+        self.parts.is_empty() || self.parts.iter().any(|(part, _)| self.is_process_of(part, suspension))
+    }
+
+    fn is_process_of(&self, part: &str, suspension: &Suspension) -> bool {
+        self.run.process_names[suspension.process as usize] == part
+    }
+
+    /// Records the restriction, so that a pass names it, and each part that selects nothing.
+    pub(super) fn record(&self, search: &Search) {
+        if self.parts.is_empty() || self.run.failure.is_some() {
+            return;
+        }
+        let names: Vec<&str> = self.parts.iter().map(|(part, _)| *part).collect();
+        let mut ledger = search.state.ledger();
+        ledger.meet(Obligation::Omissions, &format!("requests outside the focus `{}`", names.join("`, `")), 1);
+        // Most tests of a suite lack any given request.
+        for (part, selected) in self.parts.iter().filter(|_| !search.subject.is_ordinary()) {
+            let is_used =
+                selected.contains(&true) || self.run.listing.suspensions.iter().any(|it| self.is_process_of(part, it));
+            ledger.record(Obligation::Filter, part, is_used, &|| {
+                format!(
+                    "the focus `{part}` selects no request: expected a machine, `{STARTUP}`, or the words of a request"
+                )
+            });
+        }
+    }
+}
+
+/// Returns whether a `part` selects each request of a run.
+fn selected_by(part: &str, run: &RunOutcome) -> Vec<bool> {
+    let all = &run.listing.exchanges;
+    if let Some(machine) = run.process_names.iter().position(|name| name == part) {
+        return all.iter().map(|it| [it.sender, it.receiver].contains(&(machine as u32))).collect();
+    }
+    if part == STARTUP {
+        return all.iter().map(|it| run.listing.startup.contains(&it.position)).collect();
+    }
+    let pattern = Pattern { request: part.into(), ..Pattern::default() };
+    // The position up to which each process handles a selected request.
+    let mut busy_until = vec![0; run.process_names.len()];
+    let select = |exchange: &Exchange| {
+        let is_selected = exchange.position < busy_until[exchange.sender as usize] || pattern.matches(exchange, all);
+        if let Some(reply) = exchange.reply.as_ref().filter(|_| is_selected) {
+            let until = &mut busy_until[exchange.receiver as usize];
+            *until = reply.position.max(*until);
+        }
+        is_selected
+    };
+    all.iter().map(select).collect()
+}
