@@ -183,8 +183,9 @@ pub(crate) struct Run {
     /// Number of seeds to run in parallel per test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
-    /// Search strategy; `requests` injects faults at each distinct request of one run [default: as declared].
-    #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests"])]
+    /// Search strategy; `requests` injects faults at each distinct request of one run, and `races` overlaps them
+    /// [default: as declared].
+    #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests", "races"])]
     pub(crate) search: Option<String>,
     /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART")]

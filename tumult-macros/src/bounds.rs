@@ -46,6 +46,9 @@ impl Bounds {
         if search.is_some_and(|it| it.value() == "requests") && self.crash_states.is_none() {
             return self.validate_for_requests(seeds, errors);
         }
+        if let Some(seeds) = seeds.filter(|_| search.is_some_and(|it| it.value() == "races")) {
+            return errors.at(seeds, "a race search uses a single seed: remove `seeds`");
+        }
         let (key, runs) = match self {
             Self { max_faults: Some(_), .. } => ("max_faults", "every fault plan"),
             Self { crash_states: Some(_), .. } => ("crash_states", "every crash point"),

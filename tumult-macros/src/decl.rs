@@ -45,10 +45,10 @@ pub(crate) fn validate_schedule(schedule: Option<&LitStr>, errors: &mut Errors) 
 pub(crate) fn validate_search(search: Option<&LitStr>, errors: &mut Errors) {
     let Some(search) = search else { return };
     let name = search.value();
-    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio" | "requests") {
+    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio" | "requests" | "races") {
         errors.at(
             search,
-            format!("unknown search `{name}`: write \"seeds\", \"rates\", \"guided\", \"portfolio\" or \"requests\""),
+            format!("unknown search `{name}`: write \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""),
         );
     }
 }
@@ -161,7 +161,9 @@ mod tests {
         assert_eq!(said(parse_quote!("portfolio")), [""; 0]);
         assert_eq!(
             said(parse_quote!("swarm")),
-            ["unknown search `swarm`: write \"seeds\", \"rates\", \"guided\", \"portfolio\" or \"requests\""]
+            [
+                "unknown search `swarm`: write \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""
+            ]
         );
     }
 

@@ -18,12 +18,15 @@
 //! no password.
 //!
 //! With the `workloads` feature, the `workloads` module adds clients that check a server's guarantees, and
-//! `clients` provides the connections that they use.
+//! `clients` provides the connections that they use. The feature also lets searches compare the data of `PostgreSQL`,
+//! `MariaDB` and Redis.
 //!
 //! The servers must be installed, and the test must run on x86-64 Linux with glibc.
 
 #[cfg(feature = "workloads")]
 pub mod clients;
+#[cfg(feature = "workloads")]
+mod dump;
 mod etcd;
 mod installation;
 mod mariadb;
@@ -36,6 +39,8 @@ mod servers;
 #[cfg(feature = "workloads")]
 pub mod workloads;
 
+#[cfg(feature = "workloads")]
+pub use dump::ROWS_MAX;
 pub use etcd::Etcd;
 pub use mariadb::MariaDb;
 pub use nats::Nats;

@@ -157,6 +157,9 @@ impl MariaDb {
             }
         }
         let server = server.ready_on_output("ready for connections");
-        Servers::new(vec![Node::declare(sim, &self.name, ENDPOINT, server)])
+        let node = Node::declare(sim, &self.name, ENDPOINT, server);
+        #[cfg(feature = "workloads")]
+        crate::dump::declare(sim, &node, crate::dump::mariadb);
+        Servers::new(vec![node])
     }
 }

@@ -130,6 +130,11 @@ impl Redis {
         };
         let primary = server(&self.name, "").ready_on_port(ENDPOINT.port);
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
+        #[cfg(feature = "workloads")]
+        {
+            let password = self.options.get("requirepass").map(str::to_owned);
+            crate::dump::declare(sim, &nodes[0], move |at, scope| crate::dump::redis(at, scope, password.as_deref()));
+        }
         for name in self.names("replica", self.replicas) {
             let replica = server(&name, &format!("replicaof {} {}\n", self.name, ENDPOINT.port))
                 .ready_on_output("REPLICA sync: Finished with success");

@@ -10,6 +10,6 @@
 //! the system claims to tolerate.
 
 pub use tumult_scenario::fault::{
-    Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, RollingUpgrade, Signal, What,
-    When, ahead, behind, blocking_point, cancellable, point, quiet_since,
+    Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, Rival, RollingUpgrade, Signal,
+    What, When, ahead, behind, blocking_point, cancellable, point, quiet_since,
 };

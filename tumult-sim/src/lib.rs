@@ -111,6 +111,7 @@ pub mod __private;
 
 pub mod collections;
 pub mod cpu;
+pub mod data;
 pub mod disk;
 pub mod experiments;
 pub mod failure_modes;

@@ -202,9 +202,10 @@ pub(super) struct Search {
     /// Run only this seed, and show the output.
     #[arg(long, value_parser = seed, conflicts_with_all = ["seeds", "time"])]
     pub(super) seed: Option<Seed>,
-    /// Instead of trying seeds, disturb each distinct request to a `--server` or within a `--deployment`. Look for
-    /// hangs, duplicate writes and transactions left open, and list how the tests fail.
-    #[arg(long = "search", value_name = "KIND", value_parser = ["requests"], conflicts_with_all = ["seeds", "seed", "vary"])]
+    /// Instead of trying seeds, disturb each distinct request to a `--server` or within a `--deployment`.
+    /// `requests` looks for hangs, duplicate writes and transactions left open, and lists how the tests fail. `races`
+    /// looks for outcomes that no serial order gives.
+    #[arg(long = "search", value_name = "KIND", value_parser = ["requests", "races"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
     /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART", requires = "kind")]

@@ -194,7 +194,7 @@ fn conclude(
     varied: &str,
     search: &args::Search,
 ) -> Result<ExitCode, Error> {
-    let checked = search.kind.is_some().then(|| results::of_requests(records));
+    let checked = search.kind.as_deref().map(|kind| results::checks_of(kind, records));
     let (varied, unit) = checked.as_deref().map_or((varied, "seed"), |checked| (checked, "run"));
     let (has_failed, error) = (records.iter().any(Record::is_failed), nothing_simulated(records));
     match search.message_format {

@@ -16,8 +16,13 @@ use crate::table::{columns, notes};
 const REASON_LEN_MAX: usize = 100;
 
 /// Takes the place of [`varied`] in a search of requests.
-pub(super) fn of_requests(records: &[Record]) -> String {
+pub(super) fn checks_of(search: &str, records: &[Record]) -> String {
     let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
+    if search == "races" {
+        let effects = ledgers.flat_map(|ledger| ledger.counts(Obligation::Effects));
+        let races = count(effects.filter(|(kind, _)| *kind == "race").map(|(_, met)| met).sum::<u64>(), "passing race");
+        return format!("checked: the results and the data of {races} against the serial orders");
+    }
     let retries: u64 = ledgers.flat_map(|ledger| ledger.counts(Obligation::Retry)).map(|(_, met)| met).sum();
     format!(
         "checked: {} (PostgreSQL, MariaDB, Redis), open transactions (PostgreSQL), hangs, the tests' own results",

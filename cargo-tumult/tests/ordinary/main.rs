@@ -11,6 +11,7 @@ mod lookup;
 mod migrations;
 mod options;
 mod programs;
+mod races;
 mod requests;
 mod retries;
 mod secrets;
@@ -52,6 +53,8 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("kinds/tests/kinds.rs", kinds::SOURCE),
         ("cache/Cargo.toml", servers::MANIFEST),
         ("cache/tests/cache.rs", include_str!("suite/cache.rs")),
+        ("visits/Cargo.toml", races::MANIFEST),
+        ("visits/tests/visits.rs", include_str!("suite/visits.rs")),
         ("api/Cargo.toml", deployments::MANIFEST),
         ("api/stack.toml", deployments::STACK),
         ("api/tests/api.rs", include_str!("suite/api.rs")),

@@ -2,6 +2,7 @@
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
+pub mod data;
 pub mod experiments;
 pub mod fault;
 #[cfg(feature = "check")]
@@ -11,6 +12,7 @@ pub mod invariant;
 #[path = "no_linux.rs"]
 pub mod linux;
 pub mod process;
+pub mod races;
 pub mod requests;
 pub mod sim;
 pub mod verdict;

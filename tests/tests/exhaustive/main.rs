@@ -11,6 +11,7 @@ mod crash_points;
 mod engine;
 mod greeting;
 mod primary_backup;
+mod races;
 mod reliable_broadcast;
 mod request_faults;
 mod request_series;

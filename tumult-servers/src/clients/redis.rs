@@ -48,7 +48,16 @@ impl RedisClient {
         let command = OwnedFrame::Array(words.collect());
         let mut bytes = vec![0; command.encode_len(false)];
         encode(&mut bytes, &command, false).expect("the buffer has the length of the command");
-        self.0.send(&bytes)?;
+        self.exchange(&bytes)
+    }
+
+    /// Sends a command as one line, whose arguments are quoted as in a configuration file.
+    pub(crate) fn call_inline(&mut self, line: &str) -> Result<Value, Error> {
+        self.exchange(format!("{line}\r\n").as_bytes())
+    }
+
+    fn exchange(&mut self, request: &[u8]) -> Result<Value, Error> {
+        self.0.send(request)?;
         let answer = self.0.receive(|bytes| {
             let Some((frame, len)) = decode(bytes).map_err(|error| malformed("Redis", error))? else { return Ok(None) };
             bytes.advance(len);

@@ -206,6 +206,12 @@ impl Postgres {
             primary = primary.arg("--synchronous_standby_names=standby");
         }
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
+        #[cfg(feature = "workloads")]
+        {
+            let Login { user, password, database } = self.login.clone();
+            let user = if password.is_some() { "tumult_check".into() } else { user };
+            crate::dump::declare(sim, &nodes[0], move |at, scope| crate::dump::postgres(at, scope, [&user, &database]));
+        }
         if self.standby.is_some() {
             // The files of a server that was shut down are a valid base backup.
             let standby = server

@@ -141,6 +141,12 @@ obligations! {
     Termination => EveryRun(Warning), Some("missing-timeouts");
     /// The server can tell whether a retry has repeated a write.
     Retry => EveryRun(Warning), Some("unchecked-retries");
+    /// A race or an interrupted start has the usual outcome, also in the ways that are often harmless.
+    Outcome => EveryRun(Warning), Some("unusual-outcomes");
+    /// A search can stage the races of a request, and read the data that it must compare.
+    Comparison => EveryRun(Warning), Some("unchecked-outcomes");
+    /// A service works on a second request while it waits for a call of the first.
+    Overlap => SomeRun(Warning), Some("serial-services");
 
     /// The faults of one kind that took effect.
     Effects => Counted, None;

@@ -31,6 +31,10 @@ pub struct Disks {
     survey: Option<Box<Survey>>,
     /// The model of all disks, whatever their configuration says.
     model: Option<DiskModel>,
+    /// The number of the process and the start of each sync, if a search has asked for them.
+    pub syncs: Option<Vec<(u32, Time)>>,
+    /// The process whose syncs do not complete for now.
+    held: Option<ProcessId>,
 }
 
 #[derive(Debug)]
@@ -83,6 +87,9 @@ impl Disks {
         if let Some(survey) = &mut self.survey {
             survey.on_cost(id, action, cost);
         }
+        if let Some(syncs) = self.syncs.as_mut().filter(|_| action == Action::Sync) {
+            syncs.push((id.0, now));
+        }
         cost
     }
 
@@ -106,10 +113,23 @@ impl Disks {
         self.survey.take().map(|survey| survey.finish(now))
     }
 
-    /// Registers `waiter` for the end of a stall. Returns it if the disk is not stalled or has an equal waiter.
+    /// Stalls the syncs of one process, and ends the previous such stall.
+    pub fn hold_syncs(&mut self, core: &mut Core, process: Option<ProcessId>) {
+        let Some(released) = std::mem::replace(&mut self.held, process) else { return };
+        for waiter in std::mem::take(&mut self.slots[released.index()].waiters) {
+            core.wake(waiter);
+        }
+    }
+
+    /// Returns whether an operation must wait for the end of a stall.
+    pub fn stalls(&self, id: ProcessId, action: Action) -> bool {
+        self.slots[id.index()].disk.stalled() || self.held == Some(id) && action == Action::Sync
+    }
+
+    /// Registers `waiter` for the end of a stall. Returns it if the disk has an equal waiter.
     pub fn wait(&mut self, id: ProcessId, waiter: Waiter) -> Option<Waiter> {
         let Slot { disk, waiters, .. } = &mut self.slots[id.index()];
-        if !disk.stalled() || waiters.iter().any(|w| w.same(&waiter)) {
+        if waiters.iter().any(|w| w.same(&waiter)) {
             return Some(waiter);
         }
         waiters.push(waiter);

@@ -18,6 +18,8 @@ pub struct OutputWatch {
     pub transcript: Option<Vec<u8>>,
     /// Whether a fault has interrupted the start, so that an error or a panic ends only this attempt.
     pub may_fail: bool,
+    /// Whether that has happened.
+    pub has_failed: bool,
     last_lines: VecDeque<String>,
 }
 
@@ -45,6 +47,7 @@ impl OutputWatch {
     /// Returns whether the start may fail, and then keeps the `message` of its error as output.
     pub fn absorbs(&mut self, message: &str) -> bool {
         if self.may_fail {
+            self.has_failed = true;
             message.lines().for_each(|line| self.add(line.as_bytes()));
         }
         self.may_fail

@@ -164,7 +164,7 @@ impl Search {
         }
         let bounds = Bounds::requested(decl, env)?;
         // A search of requests knows the cause of each of its failures.
-        search = search.explain(env.explain.unwrap_or(if bounds.requests { Duration::ZERO } else { EXPLAIN }));
+        search = search.explain(env.explain.unwrap_or(if bounds.traffic.is_some() { Duration::ZERO } else { EXPLAIN }));
         if search.explains.is_none() && search.check != Check::All {
             search.confirms = Replays::One;
         }
@@ -189,7 +189,7 @@ impl Search {
         }
         search.explains_replays = env.explain.filter(|budget| !budget.is_zero());
         // A test of requests has no faults of its own, so its single run would pass without having tried anything.
-        if env.seed.is_none() || bounds.requests {
+        if env.seed.is_none() || bounds.traffic.is_some() {
             search.bounds = bounds;
         }
         if let Some(schedule) = decl.schedule {

@@ -41,12 +41,14 @@ pub(super) fn describe_causes(
     if fails_in_set_up(recorded) {
         hints.push("the test failed during setup, before anything was simulated".to_owned());
     }
-    let traffic = if cause.is_empty() { Traffic::of(best) } else { None };
+    let has_staged_race = !best.listing.races.explanation.is_empty();
+    let traffic = if cause.is_empty() && !has_staged_race { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();
     cause.extend(describe_disturbances(best));
     // These two say all that the single events would, without the work of the servers.
     let how = if cause.is_empty() || story.lines.is_empty() { how } else { vec![] };
+    let (how, last) = if has_staged_race { Default::default() } else { (how, last) };
     let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
     Details {
         cause,

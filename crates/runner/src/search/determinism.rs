@@ -118,7 +118,7 @@ impl DeterminismCheck<'_> {
         let padding = if record { Padding::number(1) } else { Padding::NONE };
         let mut worker = Worker::start(&isolator.position, isolated.is_some()).map_err(failed)?;
         let run = |config| {
-            let request = RunRequest::new(config, record, padding, isolated);
+            let request = RunRequest::new(&self.runner.staged(config), record, padding, isolated);
             worker.ask(&request, patience).map_err(failed)
         };
         configs.map(run).collect()

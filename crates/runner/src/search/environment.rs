@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::debug;
+use super::exhaust::TrafficSearch;
 use super::isolation::{Isolation, PATIENCE, PATIENCE_MIN};
 use super::logs::TraceOutput;
 use super::portfolio::Strategy;
@@ -69,8 +70,8 @@ pub(crate) struct Environment {
     pub(crate) snapshots: Option<Bytes>,
     /// The strategy of the search; `None` leaves it to the test's declaration.
     pub(crate) strategy: Option<Strategy>,
-    /// Whether a search of requests replaces the seeds.
-    pub(crate) searches_requests: bool,
+    /// The search that replaces the seeds.
+    pub(crate) traffic: Option<TrafficSearch>,
     /// Whether that search ends at its first failure.
     pub(crate) fails_fast: bool,
     /// The machines and the requests to which that search is restricted.
@@ -140,13 +141,13 @@ impl Environment {
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
             snapshots: parse(lookup, "TUMULT_SNAPSHOTS", snapshots)?,
             strategy: parse(lookup, "TUMULT_SEARCH", |value| match Strategy::named(value) {
-                None if value != "requests" => {
-                    Err("expected `rates`, `guided`, `portfolio`, `requests` or `seeds`".into())
+                None if TrafficSearch::named(value).is_none() => {
+                    Err("expected `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`".into())
                 }
                 strategy => Ok(strategy),
             })?
             .flatten(),
-            searches_requests: parse(lookup, "TUMULT_SEARCH", |value| Ok(value == "requests"))? == Some(true),
+            traffic: parse(lookup, "TUMULT_SEARCH", |value| Ok(TrafficSearch::named(value)))?.flatten(),
             fails_fast: parse(lookup, "TUMULT_FAIL_FAST", switch)?.unwrap_or(false),
             focus: trimmed_value(lookup, "TUMULT_FOCUS")?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
@@ -397,7 +398,7 @@ mod tests {
             ("TUMULT_REALISM", "high", "expected `typical` or `adversarial`"),
             ("TUMULT_DISK", "xfs", "expected `ext4` or `posix`"),
             ("TUMULT_PATIENCE", "9", "expected a duration with a unit"),
-            ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio`, `requests` or `seeds`"),
+            ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`"),
             (
                 "TUMULT_LOG",
                 "info,a=loud",

@@ -11,7 +11,7 @@ use super::debug;
 use super::determinism::DeterminismCheck;
 use super::diagnose::{Case, Diagnosis};
 use super::environment::Check;
-use super::exhaust::{Bounds, Comparison, PLAIN_TEST};
+use super::exhaust::{Bounds, Comparison, PLAIN_TEST, TrafficSearch};
 use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
 use super::logs::TraceOutput;
@@ -162,8 +162,10 @@ impl Search {
         if let Some(bounds) = self.bounds.checked() {
             return self.exhaust(bounds, runner, begun);
         }
-        if self.bounds.requests {
-            return self.exhaust_requests(runner, begun);
+        match self.bounds.traffic {
+            Some(TrafficSearch::Requests) => return self.exhaust_requests(runner, begun),
+            Some(TrafficSearch::Races) => return self.exhaust_races(runner, begun),
+            None => {}
         }
         if let Some(states) = self.bounds.crash_states {
             #[cfg(feature = "executables")]
@@ -239,7 +241,7 @@ impl Search {
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,
-            is_of_requests: self.bounds.requests,
+            traffic: self.bounds.traffic,
             further,
             warnings: &warnings,
             wall,

@@ -6,6 +6,7 @@
 //! therefore does not depend on the number or the speed of the workers.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::debug;
-use super::exhaust::Comparison;
+use super::exhaust::{Comparison, Races, Restarts};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -50,6 +51,10 @@ pub(crate) struct Runner<'a> {
     pub(super) symptoms: Option<Symptoms>,
     /// Judges the disturbed runs of an ordinary test.
     pub(super) comparison: Option<Arc<Comparison>>,
+    /// Stages and judges the runs that have a race.
+    pub(super) races: Option<Arc<Races>>,
+    /// Judges the runs that have an interrupted start.
+    pub(super) restarts: Arc<Restarts>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -74,6 +79,8 @@ impl<'a> Runner<'a> {
             stops_at_failure: false,
             symptoms: None,
             comparison: None,
+            races: Some(Arc::default()),
+            restarts: Arc::default(),
             isolator,
         }
     }
@@ -94,6 +101,8 @@ impl<'a> Runner<'a> {
             stops_at_failure: self.stops_at_failure,
             symptoms: self.symptoms,
             comparison: self.comparison.clone(),
+            races: self.races.clone(),
+            restarts: Arc::clone(&self.restarts),
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -106,7 +115,7 @@ impl<'a> Runner<'a> {
     /// Makes one run with these settings, in its own process if it needs one. A run that is padded, or recorded
     /// although its settings do not ask for that, confirms another. So it never uses a snapshot.
     pub(crate) fn run_one(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
-        let mut outcome = None;
+        let (config, mut outcome) = (&*self.staged(config), None);
         if !self.isolator.is_on() {
             in_series(None, seed_of_run(config), &mut || {
                 outcome = self.try_in_process(SimConfig { record, ..config.clone() }, padding);
@@ -114,17 +123,30 @@ impl<'a> Runner<'a> {
             });
         }
         let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record, padding));
-        if let Some(early) = with_early_faults(config, &outcome) {
-            return self.run_one(&early, record, padding);
+        if let Some(other) = self.replacement(config, &outcome) {
+            return self.run_one(&other, record, padding);
         }
         self.revise(config, &mut outcome);
         outcome.recording.iter_mut().for_each(protocols::describe_segments);
         outcome
     }
 
+    /// Returns the settings with the script of their race, if they have a prepared one.
+    pub(super) fn staged<'c>(&self, config: &'c SimConfig) -> Cow<'c, SimConfig> {
+        self.races.as_ref().and_then(|races| races.staged(config)).map_or(Cow::Borrowed(config), Cow::Owned)
+    }
+
+    /// Returns the settings with which a run must be repeated, because it has shown what its faults need.
+    fn replacement(&self, config: &SimConfig, outcome: &RunOutcome) -> Option<SimConfig> {
+        with_early_faults(config, outcome).or_else(|| self.races.as_ref()?.prepare(self, config, outcome))
+    }
+
     /// Changes the verdict of a run, if the search expects its failure or has checks of its own.
     fn revise(&self, config: &SimConfig, outcome: &mut RunOutcome) {
-        self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
+        if !self.races.as_ref().is_some_and(|races| races.judge(self, config, outcome)) {
+            self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
+            self.restarts.judge(self, config, outcome);
+        }
         self.symptoms.inspect(|it| it.accept(outcome));
     }
 
@@ -189,8 +211,8 @@ impl<'a> Runner<'a> {
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, mut outcome: RunOutcome| {
-                match with_early_faults(&run.config, &outcome) {
-                    Some(early) => outcome = self.run_one(&early, early.record, Padding::NONE),
+                match self.replacement(&run.config, &outcome) {
+                    Some(other) => outcome = self.run_one(&other, other.record, Padding::NONE),
                     None => self.revise(&run.config, &mut outcome),
                 }
                 if self.stops_at_failure && outcome.failure.is_some() {

@@ -71,7 +71,7 @@ impl Session {
         let mut env = Environment::of_process().or_panic();
         announce(&env);
         // The figures of experiments and failure modes refer to the declared rates.
-        if kind == TestKind::Test && decl.search.is_none() && !env.searches_requests {
+        if kind == TestKind::Test && decl.search.is_none() && env.traffic.is_none() {
             env.strategy.get_or_insert(Strategy::Rates);
         }
         if expected_panic.is_some() {
@@ -80,7 +80,7 @@ impl Session {
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
         // A failure mode relies on its own trigger.
-        env.searches_requests &= mode.is_none();
+        env.traffic = env.traffic.filter(|_| mode.is_none());
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }

@@ -44,11 +44,14 @@ async fn wait(process: ProcessId, at: At<'_>, action: Action, bytes: usize) -> i
     })?;
     Sleep::at(until).await;
     poll_fn(|cx| {
+        if !with(|w| w.disks.stalls(process, action)) {
+            return Poll::Ready(());
+        }
         let waiter = waiter(cx.waker());
-        let (unused, stalled) = with(|w| (w.disks.wait(process, waiter), w.disks.get_mut(process).stalled()));
+        let unused = with(|w| w.disks.wait(process, waiter));
         // A waiter that was not stored is dropped here, where user code may run.
         drop(unused);
-        if stalled { Poll::Pending } else { Poll::Ready(()) }
+        Poll::Pending
     })
     .await;
     Ok(())

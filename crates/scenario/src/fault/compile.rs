@@ -43,6 +43,8 @@ pub(super) enum Action {
     Withhold(ProcessId),
     /// Drops the future that is at a suspension point.
     Cancel(ProcessId),
+    /// Only names the call at which the [script](crate::races::Script) of the run stages a race.
+    Race,
 }
 
 impl Compiled {

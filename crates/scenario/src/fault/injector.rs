@@ -302,7 +302,7 @@ impl Injector {
                 let result = self.reject(world, n, sender);
                 return self.record_action(world, n, reached, result);
             }
-            Some(Action::SignalChild { .. } | Action::Cancel(_)) => {
+            Some(Action::SignalChild { .. } | Action::Cancel(_) | Action::Race) => {
                 self.due_in_program = Some((n, reached));
                 return;
             }

@@ -21,6 +21,7 @@ mod profile;
 mod quiet;
 mod quorum;
 mod replicas;
+mod rival;
 mod rolling;
 mod style;
 #[cfg(test)]
@@ -42,6 +43,7 @@ pub use plan::{Plan, PlannedFault};
 pub use profile::Profile;
 pub use quiet::quiet_since;
 pub(crate) use quorum::Quorum;
+pub use rival::Rival;
 pub use rolling::RollingUpgrade;
 pub use style::Style;
 #[doc(inline)]

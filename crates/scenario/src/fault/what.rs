@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::What;
+use super::{Rival, What};
 use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Probability, Signal, Zone};
 
 /// The links that a network fault affects.
@@ -98,9 +98,11 @@ impl Plain for Latent {}
 impl Plain for NameFailure {}
 impl Plain for Probability {}
 impl Plain for RangeInclusive<u32> {}
+impl Plain for Rival {}
 impl Plain for Signal {}
 impl Plain for String {}
 impl Plain for Zone {}
+impl Plain for bool {}
 impl Plain for i64 {}
 impl Plain for u32 {}
 impl Plain for u64 {}

@@ -10,6 +10,7 @@ use crate::linux;
 use crate::sim::{LONGEST_STALL, Process, Sim, SimInternals as _};
 use tumult_base::{EARLY_WAKE, Error, Kind, OrPanic as _, SPLIT};
 use tumult_runtime::net::TcpConfig;
+use tumult_runtime::runtime::{Run, current};
 
 /// The beginnings of the names of the variables that cargo sets for a test.
 const CARGO_VARIABLES: [&str; 5] = ["CARGO_BIN_", "CARGO_CRATE_", "CARGO_MANIFEST_", "CARGO_PKG_", "OUT_DIR"];
@@ -166,8 +167,12 @@ impl Sim {
             !self.has_started(),
             "failed to set the machine: the simulation has started; call `ordinary_machine` before the run"
         );
-        let places = (&machine.folders[..], machine.directory.as_deref());
-        linux::make_ordinary(self.inner(), process, places, &machine.environment).or_panic();
+        let OrdinaryMachine { folders, directory, environment, .. } = machine.clone();
+        let set_up = move |run: &Run, process| {
+            linux::make_ordinary(run, process, (&folders, directory.as_deref()), &environment)
+        };
+        set_up(self.inner(), process).or_panic();
+        self.remember_set_up(process, move |twin| set_up(current(), twin).or_panic());
         self.tcp(TcpConfig::default().split(0.0));
         let allows = |fault| machine.faults.contains(&fault);
         // A token repeats its run also on a machine without these faults. It has its own plan for the others.

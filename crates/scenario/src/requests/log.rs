@@ -1,6 +1,6 @@
 //! [`Log`]: pairs the writes of clients and servers to requests and their replies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -24,6 +24,8 @@ pub struct Exchange {
     pub sender: u32,
     /// The number of its peer.
     pub receiver: u32,
+    /// The port of that peer.
+    pub port: u16,
     /// Its connection.
     pub connection: StreamId,
     /// The index of the request before it on its connection.
@@ -40,6 +42,8 @@ pub struct Exchange {
     pub is_http: bool,
     /// Number of its bytes.
     pub len: usize,
+    /// These bytes, if a race can copy the request.
+    pub bytes: Vec<u8>,
     /// The messages that [answer](Pairing) these.
     pub reply: Option<Reply>,
 }
@@ -57,13 +61,39 @@ pub struct Reply {
     pub ended: Time,
     /// Its messages.
     pub parts: Vec<Message>,
+    /// Its bytes, if those of the request are kept.
+    pub bytes: Vec<u8>,
+}
+
+/// The way of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Route {
+    /// The number of the process that opens the connection.
+    pub sender: u32,
+    /// The number of its peer.
+    pub receiver: u32,
+    /// The port of that peer.
+    pub port: u16,
 }
 
 impl Exchange {
     fn begun_by(write: &Write) -> Self {
         let [sender, receiver] = [write.from, write.to].map(|it| it.index() as u32);
         let is_http = first_line(&write.bytes).ends_with(b" HTTP/1.1\r");
-        Self { sender, receiver, connection: write.client, sent: write.at, is_http, ..Self::default() }
+        Self {
+            sender,
+            receiver,
+            port: write.port,
+            connection: write.client,
+            sent: write.at,
+            is_http,
+            ..Self::default()
+        }
+    }
+
+    /// Returns its route.
+    pub const fn route(&self) -> Route {
+        Route { sender: self.sender, receiver: self.receiver, port: self.port }
     }
 
     /// Returns the messages of the reply.
@@ -104,6 +134,8 @@ pub(crate) struct Log {
     connections: BTreeMap<StreamId, Connection>,
     /// Number of all writes, and so the position of the next one.
     pub(crate) writes: u64,
+    /// The routes whose bytes are kept.
+    pub(crate) kept: BTreeSet<Route>,
 }
 
 impl Log {
@@ -124,6 +156,9 @@ impl Log {
         let decoded = connection.decoder.add([&write.bytes, &[]], false).map(|[messages, _]| messages);
         let mut new = connection.begun.take().unwrap_or_else(|| Exchange::begun_by(write));
         new.len += write.bytes.len();
+        if self.kept.contains(&new.route()) {
+            new.bytes.extend(&write.bytes);
+        }
         connection.is_http |= new.is_http;
         let previous = connection.pairing.latest();
         let latest = previous.map(|index| &mut self.exchanges[index]);
@@ -139,6 +174,7 @@ impl Log {
         let index = previous.filter(|_| is_in_burst).unwrap_or(self.exchanges.len());
         if is_in_burst {
             self.exchanges[index].len += new.len;
+            self.exchanges[index].bytes.extend(new.bytes);
         } else {
             self.exchanges.push(Exchange { previous, position: self.writes, ..new });
         }
@@ -173,6 +209,11 @@ impl Log {
         for (index, parts) in changed {
             let first = Reply { sent: write.at, position: self.writes, ..Reply::default() };
             self.exchanges[index].reply.get_or_insert(first).add(write.at, parts);
+        }
+        if let Exchange { bytes, reply: Some(reply), .. } = &mut self.exchanges[latest]
+            && !bytes.is_empty()
+        {
+            reply.bytes.extend(&write.bytes);
         }
         indexes
     }

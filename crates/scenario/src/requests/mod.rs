@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::fault::Outcome;
 pub use decoder::{DECODERS, Decoder, Messages};
 pub(crate) use log::Log;
-pub use log::{Exchange, Reply};
+pub use log::{Exchange, Reply, Route};
 pub use pairing::Pairing;
 pub use pattern::Pattern;
 pub use rejection::Rejection;
@@ -59,6 +59,10 @@ pub struct Listing {
     pub fault: Option<Outcome>,
     /// The result of the run's [`Inspection`], in a format of its test.
     pub inspected: Option<String>,
+    /// The data after an interrupted start, or after the one that the settings name.
+    pub remains: Option<crate::sim::Remains>,
+    /// The facts for a race search.
+    pub races: crate::races::Record,
 }
 
 /// Asks a run for the data of a server that has received only the beginning of a connection. The run ends there.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
 use crate::fault::{PlannedFault, Style, replaceable_before};
+use crate::races::Staging;
 use tumult_base::{Choices, Time};
 use tumult_runtime::runtime::snapshots::Position;
 
@@ -19,7 +20,12 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
         branches.iter().flatten().map(|branch| branch.event).min().filter(|_| branches[0] != branches[1]);
     let events = first_branch.map_or(Some(u64::MAX), |event| event.checked_sub(1))?;
     let inspections = [one, other].into_iter().filter_map(|config| config.search.inspection);
-    let before = inspections.map(|inspection| inspection.from.as_nanos().checked_sub(1).map(Time::from_nanos));
+    let scripts = [one, other].into_iter().filter_map(|config| config.search.staging.as_ref()?.script.as_ref().ok());
+    if scripts.clone().any(|script| script.is_in_startup) {
+        return None;
+    }
+    let departures = inspections.map(|inspection| inspection.from).chain(scripts.map(|script| script.from));
+    let before = departures.map(|from| from.as_nanos().checked_sub(1).map(Time::from_nanos));
     Some(Position { at: before.fold(last_common_time(one, other), Option::min), events, has_test })
 }
 
@@ -50,6 +56,7 @@ fn options(config: &SimConfig) -> SearchOptions {
         wants_fingerprint: false,
         request_at: None,
         inspection: None,
+        staging: config.search.staging.as_ref().map(|it| Staging::without_race(it.entrances.clone())),
         ..config.search.clone()
     }
 }

@@ -83,6 +83,10 @@ pub struct SearchOptions {
     pub must_pass: bool,
     /// The inspection before which the run pauses.
     pub inspection: Option<crate::requests::Inspection>,
+    /// The start after which the run reads the data of its servers, and ends.
+    pub ends_after: Option<super::StartKind>,
+    /// Set if the run belongs to a race.
+    pub staging: Option<Box<crate::races::Staging>>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

@@ -58,6 +58,7 @@ impl Sim {
             return self.refuse_unknown_process(&name);
         }
         self.tap_if_needed();
+        self.set_stage();
         if !self.start_processes() {
             return;
         }
@@ -217,6 +218,12 @@ impl Sim {
         }
         let verdicts = (self.budget_excess(), self.liveness.excused.clone());
         let surprises = self.surprises();
-        Ok(Report::new(&self.run.world.borrow(), self.hooks.checks.found(), self.outputs.take(), verdicts, surprises))
+        Ok(Report::new(
+            &self.run.world.borrow(),
+            self.hooks.checks.found(),
+            self.extras.outputs.take(),
+            verdicts,
+            surprises,
+        ))
     }
 }

@@ -167,7 +167,7 @@ impl Sim {
     }
 
     fn is_server(&self, process: ProcessId) -> bool {
-        !self.run.world.borrow().processes.get(process).is_client
+        !self.run.world.borrow().processes.get(process).is_client && !self.is_twin(process)
     }
 
     /// Returns the ends of servers, and of their children, by a signal, a panic or an exit with an error.

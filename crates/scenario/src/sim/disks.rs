@@ -7,6 +7,7 @@ use tumult_base::{Effect, Error, Kind, OrPanic as _};
 use tumult_kernel::disk::OpenOptions;
 use tumult_kernel::world::World;
 use tumult_runtime::disk::{Damage, DiskConfig, Snapshot};
+use tumult_runtime::runtime::with;
 
 impl Sim {
     /// Sets the disk parameters of a process, from now on.
@@ -47,15 +48,9 @@ impl Sim {
     #[track_caller]
     pub(super) fn copy_files(&mut self, process: Process, files: &[InitialFile]) {
         self.initial_files.extend(files.iter().map(|file| (process, file.clone())));
-        let world = &mut *self.run.world.borrow_mut();
-        for (path, source) in files {
-            match source {
-                FileSource::Directory => copy_to_disk(world, process, path, None),
-                FileSource::Real(real) => copy_to_disk(world, process, path, Some(real)),
-                FileSource::Bytes(bytes) => write_file(world, process, path, bytes),
-            }
-            .or_panic();
-        }
+        copy_all(&mut self.run.world.borrow_mut(), process, files);
+        let files = files.to_vec();
+        self.remember_set_up(process, move |twin| with(|world| copy_all(world, twin, &files)));
     }
 
     /// Passes the fingerprint of a disk to the search, if that wants it and all faults have occurred. Then it returns true, and
@@ -97,4 +92,16 @@ pub fn write_file(world: &mut World, process: Process, path: &str, bytes: &[u8])
         disk.sync_disk()
     });
     written.map_err(|error| Error::new(Kind::Io, format!("create `{path}` on a simulated disk: {error}")))
+}
+
+#[track_caller]
+fn copy_all(world: &mut World, process: Process, files: &[InitialFile]) {
+    for (path, source) in files {
+        match source {
+            FileSource::Directory => copy_to_disk(world, process, path, None),
+            FileSource::Real(real) => copy_to_disk(world, process, path, Some(real)),
+            FileSource::Bytes(bytes) => write_file(world, process, path, bytes),
+        }
+        .or_panic();
+    }
 }

@@ -1,11 +1,12 @@
 //! [`RunHooks`]: receives the executor's cues and runs the invariant checks.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::{Rc, Weak};
 
 use super::startup::Supervisor;
 use crate::fault::Injector;
 use crate::invariant::{Check, Checks, Deadline, InvariantInfo, Observed, Verdict, When};
+use crate::races::Stage;
 use tumult_base::Time;
 use tumult_kernel::trace::NO_EVENT;
 use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
@@ -15,6 +16,8 @@ pub struct RunHooks {
     pub(crate) checks: Checks,
     pub(crate) injector: RefCell<Injector>,
     pub(super) supervisor: RefCell<Supervisor>,
+    /// Set in a run that stages races.
+    pub(crate) stage: OnceCell<Rc<Stage>>,
     /// A reference to itself, for the handlers that it registers.
     this: Weak<Self>,
     cues: RefCell<Vec<Rc<dyn Fn()>>>,
@@ -29,6 +32,7 @@ impl RunHooks {
             checks: Checks::default(),
             injector: RefCell::default(),
             supervisor: RefCell::default(),
+            stage: OnceCell::new(),
             this: this.clone(),
             cues: RefCell::default(),
             collects: Cell::new(false),
@@ -149,7 +153,7 @@ impl ExecutorHooks for RunHooks {
         if Injector::owns(cue) {
             let mut injector = self.injector.borrow_mut();
             injector.cue(&mut current().world.borrow_mut(), cue);
-            injector.inject_in_program(current());
+            injector.inject_in_program(current(), self.stage.get().map(Rc::as_ref));
             if let Some(hit) = injector.take_hit() {
                 self.supervisor.borrow_mut().notice(current(), &self.this, hit);
             }

@@ -4,10 +4,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
+use crate::data::{Data, Scope};
 use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
 use crate::process::{ProcessFunction, error_of};
+use crate::races::Traits;
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
@@ -66,6 +68,12 @@ pub trait SimInternals {
 
     /// Sets the function that makes the run's inspection, if a search asks for one.
     fn inspect_with(&mut self, inspector: Inspector);
+
+    /// Returns the properties of the test that a race search needs.
+    fn race_traits(&mut self) -> &mut Traits;
+
+    /// Runs until the data of a server is read. Returns `None` if it has no reader, or if the run fails.
+    fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>>;
 
     /// Returns the violations that the run has collected.
     fn violations(&self) -> Vec<Violation>;
@@ -171,6 +179,14 @@ impl SimInternals for Sim {
 
     fn inspect_with(&mut self, inspector: Inspector) {
         self.inspector = Some(inspector);
+    }
+
+    fn race_traits(&mut self) -> &mut Traits {
+        &mut self.race_traits
+    }
+
+    fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>> {
+        self.read_data(|other| other == server.0, scope).remove(&server.0)
     }
 
     fn violations(&self) -> Vec<Violation> {

@@ -9,6 +9,7 @@ mod config;
 mod control;
 mod crashes;
 mod disks;
+mod extras;
 mod faults;
 mod hints;
 mod histories;
@@ -37,6 +38,7 @@ mod plain_test;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
+mod races;
 mod redraws;
 mod report;
 mod requests;
@@ -61,14 +63,12 @@ mod workload;
 mod zones;
 
 use std::any::Any;
-use std::cell::RefCell;
 use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::invariant::{InvariantInfo, Observed};
 use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
-use outputs::Outputs;
 use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
@@ -77,6 +77,7 @@ use tumult_runtime::runtime::{Factory, Guard, Locator, Run};
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
+pub(crate) use extras::Extras;
 pub use faults::{DRAWN, PlannedFaultInternals, since_start_up};
 pub use hints::RunHints;
 pub use histories::HistoryFile;
@@ -95,6 +96,7 @@ pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
 pub use snapshots::{HAS_SNAPSHOTS, Resume, SelectTest};
 pub use startup::crashes::START_UP_CYCLE;
+pub use startup::remains::{Remains, StartKind};
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use triggers::FaultLimits;
@@ -131,7 +133,8 @@ pub struct Sim {
     run: Rc<Run>,
     hooks: Rc<RunHooks>,
     config: SimConfig,
-    outputs: Rc<RefCell<Outputs>>,
+    extras: Extras,
+    race_traits: crate::races::Traits,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
     slow_threads: slow_threads::SlowThreads,
@@ -213,7 +216,8 @@ impl Sim {
             run,
             hooks,
             config,
-            outputs: Rc::default(),
+            extras: Extras::default(),
+            race_traits: crate::races::Traits::default(),
             observed: vec![],
             faults: faults::Faults::default(),
             slow_threads: slow_threads::SlowThreads::Off,
@@ -301,7 +305,7 @@ impl Sim {
         function: impl ProcessFunction<T, Kind>,
         error_of: fn(&T) -> Option<String>,
     ) -> Factory {
-        let outputs = Rc::clone(&self.outputs);
+        let outputs = Rc::clone(&self.extras.outputs);
         let own_error_of = function.error_of();
         let finished = move |output| {
             let error = own_error_of.map_or_else(|| error_of(&output), |error_of| error_of(&output));
@@ -319,7 +323,7 @@ impl Sim {
         let Ok(id) = declared else {
             panic!("failed to declare the process `{name}`: the name is already taken; choose another");
         };
-        self.outputs.borrow_mut().push((output, None));
+        self.extras.outputs.borrow_mut().push((output, None));
         id
     }
 

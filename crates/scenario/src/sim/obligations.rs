@@ -59,7 +59,8 @@ impl Sim {
             // These require nothing.
             run: _,
             config: _,
-            outputs: _,
+            extras: _,
+            race_traits: _,
             observed: _,
             zones: _,
             snapshots: _,

@@ -14,6 +14,8 @@ pub(super) type Outputs = Vec<(&'static str, Option<Box<dyn Any>>)>;
 /// Keeps the output of a process function, or fails the run with its error.
 pub(super) fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<dyn Any>, error: Option<String>) {
     let run = current();
+    // The second instance of a race runs the function of the first.
+    let process = run.world.borrow().actor().map_or(process, |actor| actor.process);
     if let Some(message) = error {
         drop(output);
         if !run.world.borrow_mut().processes.get_mut(process).output.as_mut().is_some_and(|it| it.absorbs(&message)) {

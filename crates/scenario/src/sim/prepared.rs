@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::{Process, Sim, SimConfig, SimInternals as _};
 use crate::process::{Command, ProcessFunction as _, preparation};
-use tumult_base::{Seed, nanos};
+use tumult_base::{Seed, Time, nanos};
 use tumult_kernel::disk::Snapshot;
-use tumult_runtime::runtime::Cause;
+use tumult_runtime::runtime::{Cause, with};
 
 /// The virtual time that a step may take.
 const STEP_LIMIT: Duration = Duration::from_secs(3600);
@@ -27,6 +27,8 @@ impl Sim {
                     self.repeat_in_clean_process();
                 }
                 self.restore_disk(process, prepared.disk);
+                let restore = move |twin| with(|world| world.disks.get_mut(twin).restore(prepared.disk, Time::ZERO));
+                self.remember_set_up(process, restore);
             }
             Err(why) => {
                 let message = format!("failed to prepare the disk of `{}`: {why}", self.name(process));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Surprise;
+use super::outputs::Outputs;
 use crate::invariant::{SiteCounts, Violation};
 use tumult_base::{Bytes, ProcessId, Time};
 use tumult_kernel::trace::TraceHash;
@@ -20,7 +21,7 @@ pub struct Report {
     usage: Vec<(Duration, Bytes)>,
     violations: Vec<Violation>,
     sites: SiteCounts,
-    outputs: super::Outputs,
+    outputs: Outputs,
     over_budget: Option<String>,
     excused: Option<String>,
     surprises: Vec<Surprise>,
@@ -30,7 +31,7 @@ impl Report {
     pub(super) fn new(
         world: &World,
         violations: Vec<Violation>,
-        outputs: super::Outputs,
+        outputs: Outputs,
         (over_budget, excused): (Option<String>, Option<String>),
         surprises: Vec<Surprise>,
     ) -> Self {

@@ -85,7 +85,8 @@ impl Sim {
     pub(super) fn take_listing(&self) -> Listing {
         let mut suspensions = self.run.suspensions.borrow_mut().take_list();
         let early_faults = self.early_faults();
-        if !self.config.search.lists_requests && !self.has_searched_fault() && !self.config.record {
+        let is_wanted = self.config.search.lists_requests || self.has_searched_fault() || self.config.record;
+        if !is_wanted && self.startup.remains.is_none() {
             return Listing { early_faults, suspensions, ..Listing::default() };
         }
         let mut injector = self.hooks.injector.borrow_mut();
@@ -112,6 +113,8 @@ impl Sim {
             disturbed,
             fault,
             inspected: self.faults.inspected.clone(),
+            races: self.take_race_record(),
+            remains: self.startup.remains.clone(),
         }
     }
 

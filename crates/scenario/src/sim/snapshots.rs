@@ -100,7 +100,7 @@ impl Sim {
         if matches!(stop, Stop::Reached | Stop::Empty) {
             self.inspect_if_due(limit);
         }
-        stop
+        self.finish_observation(stop)
     }
 
     fn execute_with_snapshot(&mut self, limit: Time, mut until: Until<'_>) -> Stop {
@@ -185,6 +185,7 @@ impl Sim {
     fn continue_as(&mut self, config: SimConfig, position: Position) {
         let time_limit = self.snapshots.declared_time_limit.unwrap_or(config.time_limit);
         let former = std::mem::replace(&mut self.config, SimConfig { time_limit, ..config });
+        self.set_stage();
         if former.choices.branch != self.config.choices.branch {
             self.run.world.borrow_mut().plan_branch(self.config.choices.branch);
         }

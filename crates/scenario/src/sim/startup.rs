@@ -5,6 +5,7 @@ pub(super) mod crashes;
 mod interruptions;
 #[cfg(feature = "executables")]
 mod probe;
+pub(super) mod remains;
 mod supervisor;
 
 use std::collections::BTreeMap;
@@ -32,6 +33,7 @@ pub(super) struct Startup {
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
     pub(super) interruptions: interruptions::Interruptions,
+    pub(super) remains: Option<remains::Remains>,
     /// The processes that are ready once they listen on a port.
     pub(super) listeners: Vec<Process>,
 }
@@ -256,13 +258,16 @@ impl Sim {
                 return false;
             }
             self.note_ready(waiting);
+            if self.startup.conditions.is_empty() {
+                self.read_remains(remains::StartKind::Startup, self.is_interrupted());
+            }
         }
         if !unstarted.is_empty() {
             let waits = self.describe_waits(&unstarted);
             return self.refuse(format!("{waits}; remove one of these waits with `start_after`"));
         }
         self.end_interruptions();
-        true
+        !self.has_failed()
     }
 
     /// Runs until at least one more process is ready, or a fault has occurred. Returns false if the run has failed.

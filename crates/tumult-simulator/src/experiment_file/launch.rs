@@ -96,11 +96,13 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
     })
 }
 
-/// Applies `--search requests`, which replaces the seeds and the random faults of a file.
+/// Applies `--search requests` or `races`, which replaces the search, the seeds and the random faults of a file.
 pub(super) fn apply_search(definition: &mut Definition) {
     let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
-    if is_replaceable && std::env::var("TUMULT_SEARCH").is_ok_and(|kind| kind.trim() == "requests") {
-        (definition.search, definition.seeds) = (Some(Search::Requests), None);
+    let asked = std::env::var("TUMULT_SEARCH").ok().and_then(|kind| serde_json::from_value(kind.trim().into()).ok());
+    if is_replaceable && asked.is_some() {
+        (definition.search, definition.seeds) = (asked, None);
+        definition.max_faults.take_if(|_| asked == Some(Search::Races));
         definition.spare.0.extend(definition.random_faults.take().into_iter().flat_map(|random| random.spare.0));
     }
 }
@@ -118,7 +120,10 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
         schedule: None,
         search: definition.crash_states.map(|states| &*format!("crash_states = {states}").leak()).or(definition
             .search
-            .map(|_| &*format!("requests, max_faults = {}", definition.max_faults.unwrap_or(1)).leak())),
+            .map(|search| match search {
+                Search::Requests => &*format!("requests, max_faults = {}", definition.max_faults.unwrap_or(1)).leak(),
+                Search::Races => "races",
+            })),
         isolated: false,
         checked: false,
     }

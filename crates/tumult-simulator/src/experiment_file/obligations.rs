@@ -30,6 +30,7 @@ fn record_claims(ledger: &mut Ledger, definition: &Definition) {
         || definition.crash_states.is_some()
         || definition.search.is_some();
     let is_checked = definition.checks_data()
+        || definition.has_built_in_checks()
         || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
     if has_faults && !is_checked {
         ledger.miss(Obligation::Check, "", &|| {

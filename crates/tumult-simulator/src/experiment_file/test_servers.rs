@@ -11,7 +11,6 @@ use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 
 use super::definition::Definition;
-use super::login::Login;
 use super::problem::Problem;
 use super::secrets::Secrets;
 use super::server_url::{ClientParts, ServerUrl};
@@ -158,11 +157,6 @@ impl TestServers {
 pub(crate) struct Presets(&'static [Server]);
 
 impl Presets {
-    /// Returns the way into a machine, if it is the first one of a preset.
-    pub(crate) fn login(self, machine: &str) -> Option<Login> {
-        self.0.iter().map(Server::login).find(|login| login.host == machine)
-    }
-
     /// Returns whether a machine belongs to a preset.
     pub(crate) fn is_server(self, machine: &str) -> bool {
         self.0.iter().flat_map(Server::machine_names).any(|name| name == machine)

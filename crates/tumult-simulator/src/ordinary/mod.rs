@@ -86,10 +86,7 @@ fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &
         return Err(crate::other_search(variable, if request.is_test { "a plain test" } else { "`exec`" }));
     }
     if census.wants_requests() && request.servers.is_none() && !request.is_test {
-        return Err(
-            "a request search injects faults into requests to a test's servers; add `--server` or `--deployment`"
-                .into(),
-        );
+        return Err("this search disturbs the requests to a test's servers; add `--server` or `--deployment`".into());
     }
     if let Some(finding) = census.search_requests() {
         let examined = census.examine();

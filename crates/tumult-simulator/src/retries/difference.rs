@@ -5,8 +5,8 @@ use std::fmt;
 use std::time::Duration;
 
 use tumult_base::{fixed_words, shortened};
+use tumult_sim::data::Row;
 
-use super::dump::Row;
 use super::generated::Masked;
 
 /// Maximum number of characters of a row in a finding.

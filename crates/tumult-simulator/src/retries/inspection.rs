@@ -1,7 +1,6 @@
 //! Asks for the data of a server at a call, and answers that question in the repeated run.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tumult_base::{Effect, ProcessId, Time};
@@ -9,13 +8,16 @@ use tumult_kernel::net::tcp::StreamId;
 use tumult_runner::search::census::DisturbedRun;
 use tumult_scenario::requests::{Call, Inspection, Listing, Transaction, transactions};
 use tumult_scenario::sim::SimInternals as _;
-use tumult_sim::{Sim, process};
+use tumult_sim::Sim;
+use tumult_sim::data::{Data, Scope};
 
-use super::dump::{self, Data};
 use crate::experiment_file::test_servers::Presets;
 
 /// The time that a server gets beyond that of its original reply, because the repeated run draws other latencies.
 const MARGIN: Duration = Duration::from_millis(50);
+/// The limit for reading the data.
+const TIME_TO_READ: Duration = Duration::from_secs(60);
+const FAILED: &str = "the run has failed while the data of its server was read";
 
 /// The data, or the reason for which it is unknown.
 type Dump = Result<Data, String>;
@@ -54,7 +56,7 @@ fn repeat(run: &DisturbedRun<'_>, [first, last]: [&Call<'_>; 2], len: usize) -> 
 }
 
 fn dump_of(listing: &Listing) -> Dump {
-    let json = listing.inspected.as_ref().ok_or("the run has failed while the data of its server was read")?;
+    let json = listing.inspected.as_ref().ok_or(FAILED)?;
     serde_json::from_str(json).expect("the format is our own")
 }
 
@@ -65,18 +67,13 @@ pub(crate) fn inspect(
     inspection: Inspection,
     connections: &BTreeSet<(u32, StreamId)>,
 ) -> String {
-    sim.time_limit(inspection.read_at.since_start() + 2 * dump::TIMEOUT);
-    let result = Arc::new(OnceLock::<Dump>::new());
-    if let Some(login) = servers.login(&sim.name(ProcessId(inspection.server))).filter(dump::is_supported) {
-        isolate(sim, servers, inspection, connections);
-        let shared = Arc::clone(&result);
-        let read =
-            move || _ = shared.set(dump::of(&login).map_err(|error| format!("reading the data failed: {error}")));
-        sim.process("tumult-inspector", process::program(read).shares_statics());
-        sim.run_until(|| result.get().is_some());
-    }
-    let dump = result.get_or_init(|| Err("only the data of PostgreSQL, MariaDB and Redis can be compared".into()));
-    serde_json::to_string(dump).expect("rows are serializable")
+    sim.time_limit(inspection.read_at.since_start() + TIME_TO_READ);
+    isolate(sim, servers, inspection, connections);
+    let dump = sim.read_server(ProcessId(inspection.server), Scope::WithOrder);
+    let why =
+        sim.inner().failure().map_or("only the data of PostgreSQL, MariaDB and Redis can be compared", |_| FAILED);
+    let dump = dump.unwrap_or_else(|| Err(why.into()));
+    serde_json::to_string(&dump).expect("rows are serializable")
 }
 
 /// Lets the server work on one connection. It loses the others, and with them their locks and their waiting consumers.

@@ -2,14 +2,13 @@
 //!
 //! `attempts` finds the retry of the disturbed request, and `earlier` the steps before it that are repeated too. For each of
 //! two attempts, the run is repeated twice up to an `inspection`, in which the server gets the bytes of that connection with
-//! and without the attempt, and nothing from other clients. The `difference` between its two `dump`s is the effect of that
+//! and without the attempt, and nothing from other clients. The `difference` between its two dumps is the effect of that
 //! attempt alone, apart from `generated` values.
 //!
 //! *Must never* infer an effect from the wording of a request, or take an unknown effect for none.
 
 mod attempts;
 mod difference;
-mod dump;
 mod earlier;
 mod generated;
 mod inspection;
@@ -21,10 +20,11 @@ use tumult_base::message::{Meaning, Operation, Verb};
 use tumult_base::shortened;
 use tumult_runner::search::census::{DisturbedRun, Retry};
 use tumult_scenario::requests::{Exchange, transactions};
+use tumult_servers::ROWS_MAX;
+use tumult_sim::data::Row;
 
 use attempts::{Attempts, Traffic, times_sent};
 use difference::Difference;
-use dump::Row;
 use earlier::Steps;
 pub(crate) use inspection::inspect;
 use inspection::{after, before};
@@ -64,7 +64,7 @@ fn unconfirmed(run: &DisturbedRun<'_>) -> Option<Retry> {
 fn judge(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Result<Option<Retry>, String> {
     let once = after(run, &attempts.first)?;
     match (compare(run, attempts, &once.rows)?, once.omitted) {
-        (None | Some(Retry::Harmless), Some(name)) => Err(format!("`{name}` has more than {} rows", dump::ROWS_MAX)),
+        (None | Some(Retry::Harmless), Some(name)) => Err(format!("`{name}` has more than {ROWS_MAX} rows")),
         (result, _) => Ok(result),
     }
 }

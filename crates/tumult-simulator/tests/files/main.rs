@@ -11,9 +11,11 @@ mod failure_modes;
 mod flows;
 mod obligations;
 mod plain_tests;
+mod races;
 mod reports;
 mod requests;
 mod searches;
+mod starts;
 mod stories;
 mod verdicts;
 

@@ -88,7 +88,8 @@ impl StreamId {
         self.end as usize & 1
     }
 
-    const fn peer(self) -> Self {
+    /// Returns the other end of the connection.
+    pub const fn peer(self) -> Self {
         Self { end: self.end ^ 1, ..self }
     }
 }

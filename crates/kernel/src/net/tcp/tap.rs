@@ -15,6 +15,8 @@ pub struct Tap {
     pub writes: Vec<Write>,
     /// The cue that is due after a write, before the data can arrive.
     pub cue: Option<u32>,
+    /// A second such cue, in a run that stages races. The tap then also copies the writes within a machine.
+    pub cue_of_races: Option<u32>,
     /// Some bytes that an end will write, and those that replace them.
     replacements: Vec<(StreamId, [Vec<u8>; 2])>,
     /// An end whose stream is cut off at this length.
@@ -68,6 +70,8 @@ pub struct Write {
     pub from: ProcessId,
     /// Its peer.
     pub to: ProcessId,
+    /// The port of the server.
+    pub port: u16,
     /// The time of the write.
     pub at: Time,
     /// The data.
@@ -82,12 +86,12 @@ impl Side<'_> {
         let bytes = tap.edited(self.id, self.end.buffer.end(), data);
         self.end.buffer.write(&bytes);
         let (from, to, is_from_client) = (self.end.process(), self.peer.process(), self.id.side() == 0);
-        if from == to {
+        if from == to && tap.cue_of_races.is_none() {
             return;
         }
-        let client = if is_from_client { self.id } else { self.id.peer() };
-        tap.writes.push(Write { client, is_from_client, from, to, at: self.core.now, bytes });
-        if let Some(cue) = tap.cue {
+        let (client, port) = if is_from_client { (self.id, self.peer.port) } else { (self.id.peer(), self.end.port) };
+        tap.writes.push(Write { client, is_from_client, from, to, port, at: self.core.now, bytes });
+        for cue in tap.cue.into_iter().chain(tap.cue_of_races) {
             self.core.deferred.cues.push(cue);
             self.core.deferred.agenda.defer();
         }

@@ -9,6 +9,7 @@ use super::artifacts;
 use super::confirm::Replays;
 use super::course::{describe_causes, describe_race, fails_in_set_up};
 use super::determinism::DeterminismCheck;
+use super::exhaust::TrafficSearch;
 use super::explain::source::{self, Source};
 use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
@@ -81,8 +82,8 @@ pub(super) struct Case {
 pub(super) struct Diagnosis<'a> {
     pub(super) determinism: &'a DeterminismCheck<'a>,
     pub(super) cases: &'a Cases,
-    /// Whether a search of requests has found the case.
-    pub(super) is_of_requests: bool,
+    /// The search of requests or races that has found the case.
+    pub(super) traffic: Option<TrafficSearch>,
     /// Makes the further cases; by default from their seeds alone.
     pub(super) further: Option<CaseOf<'a>>,
     pub(super) warnings: &'a [String],
@@ -177,7 +178,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
-            suspects_advice: suspects::advice(self.determinism.subject, self.cases, self.is_of_requests)
+            suspects_advice: suspects::advice(self.determinism.subject, self.cases, self.traffic)
                 .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,

@@ -15,8 +15,27 @@ pub(in crate::search) struct Bounds {
     pub(in crate::search) losses_until: Option<Duration>,
     /// Number of states at each crash point, in a search of these.
     pub(in crate::search) crash_states: Option<u32>,
-    /// Whether the search disturbs each request.
-    pub(in crate::search) requests: bool,
+    pub(in crate::search) traffic: Option<TrafficSearch>,
+}
+
+/// The searches that derive their cases from the requests of one run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TrafficSearch {
+    Requests,
+    Races,
+}
+
+impl TrafficSearch {
+    pub(in crate::search) fn named(name: &str) -> Option<Self> {
+        [Self::Requests, Self::Races].into_iter().find(|search| search.name() == name)
+    }
+
+    pub(in crate::search) const fn name(self) -> &'static str {
+        match self {
+            Self::Requests => "requests",
+            Self::Races => "races",
+        }
+    }
 }
 
 /// The bounds of a search that is exhaustive.
@@ -37,7 +56,7 @@ impl Bounds {
         let bounds =
             env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))?;
         // `TUMULT_SEARCH` replaces only a search of seeds. Any other one makes the faults of its test.
-        Ok(Self { requests: bounds.requests || env.searches_requests && !bounds.is_exhaustive(), ..bounds })
+        Ok(Self { traffic: bounds.traffic.or(env.traffic.filter(|_| !bounds.is_exhaustive())), ..bounds })
     }
 
     fn of_crash_points(crash_states: Option<u32>) -> Self {
@@ -46,7 +65,7 @@ impl Bounds {
 
     /// Returns whether the search runs plans, crash points or requests instead of seeds.
     pub(in crate::search) const fn is_exhaustive(self) -> bool {
-        self.faults.is_some() || self.crash_states.is_some() || self.requests
+        self.faults.is_some() || self.crash_states.is_some() || self.traffic.is_some()
     }
 
     /// Returns the bounds that a test declares as its kind of search: `max_faults = 2, losses_until = 300ms`.
@@ -56,7 +75,7 @@ impl Bounds {
     fn of(decl: &TestDecl) -> Result<Self, Error> {
         let mut bounds = Self::default();
         for bound in decl.search.unwrap_or_default().split(", ") {
-            bounds.requests |= bound == "requests";
+            bounds.traffic = bounds.traffic.or(TrafficSearch::named(bound));
             let Some((key, value)) = bound.split_once(" = ") else { continue };
             let error = |fix: String| Error::new(Kind::Environment, format!("read `{bound}`: {fix}"));
             let number = || value.parse().map_err(|_| error("expected a small integer".to_owned()));
@@ -83,7 +102,13 @@ impl Bounds {
     /// crash states.
     #[track_caller]
     pub(in crate::search) fn checked(self) -> Option<CompleteBounds> {
-        if self.requests {
+        if self.traffic == Some(TrafficSearch::Races) {
+            assert!(
+                matches!(self, Self { faults: None, crashes: None, losses_until: None, crash_states: None, .. }),
+                "failed to search: a race search has no limits such as `max_faults`; remove them"
+            );
+        }
+        if self.traffic.is_some() {
             assert!(
                 matches!(
                     self,
@@ -153,11 +178,21 @@ impl Search {
     ///
     /// With [`max_faults(2)`](Self::max_faults), a search that has passed adds a second fault during each recovery.
     pub fn requests(mut self) -> Self {
-        self.bounds.requests = true;
+        self.bounds.traffic = Some(TrafficSearch::Requests);
         self
     }
 
-    /// Stops a [request search](Self::requests) at its first failure, instead of looking for additional causes.
+    /// Lets each distinct request of one run race with others, instead of running many seeds.
+    ///
+    /// The search holds a request at each call that its service makes, and meanwhile runs a copy of it, another request or
+    /// background work that touches the same data. It also starts a second instance of each server that writes during its
+    /// startup. It fails for an outcome that neither serial order gives, such as a lost update, so the test needs no checks.
+    pub fn races(mut self) -> Self {
+        self.bounds.traffic = Some(TrafficSearch::Races);
+        self
+    }
+
+    /// Stops a search of [requests](Self::requests) or [races](Self::races) at its first failure, instead of looking for additional causes.
     pub fn fail_fast(mut self) -> Self {
         self.after_failure = None;
         self
@@ -236,7 +271,10 @@ mod tests {
     fn variable_replaces_only_a_search_of_seeds() {
         let has_requests = |search: &'static str, asked: &'static str| {
             let env = Environment::from_lookup(&|name| (name == "TUMULT_SEARCH").then(|| asked.into())).unwrap();
-            Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env).unwrap().requests
+            Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env)
+                .unwrap()
+                .traffic
+                .is_some()
         };
         assert!(has_requests("rates", "requests") && has_requests("requests", "seeds"));
         assert!(!has_requests("max_faults = 1", "requests") && !has_requests("rates", "seeds"));

@@ -34,6 +34,7 @@ use super::main_loop::RunDigest;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
+pub(crate) use bounds::TrafficSearch;
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
@@ -41,7 +42,7 @@ use progress::Progress;
 pub use requests::{
     CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
 };
-pub(super) use requests::{Comparison, describe_disturbances};
+pub(super) use requests::{Comparison, Races, Restarts, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;

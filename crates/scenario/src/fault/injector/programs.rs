@@ -1,13 +1,14 @@
-//! Faults that hit one child process or one future. These belong to the programs, and not to the world.
+//! Faults that hit one child process, one future or one race. These do not belong to the world.
 
 use super::{Injector, caused_by};
 use crate::fault::compile::Action;
+use crate::races::Stage;
 use tumult_base::ProcessId;
 use tumult_runtime::runtime::Run;
 
 impl Injector {
     /// Injects the fault that the last cue has made due, if any. The world must not be borrowed.
-    pub(crate) fn inject_in_program(&mut self, run: &Run) {
+    pub(crate) fn inject_in_program(&mut self, run: &Run, stage: Option<&Stage>) {
         let Some((n, reached)) = self.due_in_program.take() else { return };
         match self.faults[n].compiled.action.clone() {
             Some(Action::SignalChild { machine, name, signal }) => {
@@ -17,6 +18,13 @@ impl Injector {
                 let why =
                     "no `cancellable` future to drop; trigger the fault at the point `NAME waits` or `NAME wakes`";
                 let result = run.suspensions.borrow_mut().cancel(process).then(String::new).ok_or(why);
+                let world = &mut run.world.borrow_mut();
+                caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
+            }
+            Some(Action::Race) => {
+                let why = "a race is compared with further runs; use a test attribute or a `Search`";
+                let result = stage.map_or_else(|| Err(why.to_owned()), |it| it.admit_fault(self.faults[n].request));
+                let result = result.as_ref().map(|()| String::new()).map_err(String::as_str);
                 let world = &mut run.world.borrow_mut();
                 caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
             }

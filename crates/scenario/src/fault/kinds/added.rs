@@ -189,6 +189,24 @@ family! {
         /// [waited](super::Condition::reply). Unlike [`hold`](Self::hold), this lets a retry on another connection succeed.
         pub fn withhold(process: ProcessId);
     }
+
+    /// Holds one call of the process, or only its commit, while a rival runs.
+    Race(process: P, rival: Rival, at_commit: bool) {
+        /// Two requests, jobs or starts overlap.
+        kind: Race = "race" in State,
+        text: [PROCESS, RIVAL.after("with", "a rival"), AT_COMMIT],
+        instant: "a race lasts until its rival ends or waits; remove `for`",
+        flaw: |_| matches!(rival, Rival::Request(_, 0)).then_some("invalid occurrence #0 of a request; the first is #1"),
+        weight: 0,
+        draw: |d| What::Race(d.target(), Rival::Copy, false),
+        effects: |m| m.action = Some(Action::Race),
+        /// Holds the call of `process` for which the fault has [waited](super::Condition::request), until the `rival` has
+        /// ended or waits. The run fails if the outcome is one that neither serial order gives. This takes several runs, so
+        /// it needs a test attribute or a `Search`, and a test can have only one race.
+        pub fn race(process: ProcessId, rival: Rival) => What::Race(process, rival, false);
+        /// Behaves like [`race`](Self::race), but lets the server execute the statement, and holds its commit.
+        pub fn race_at_commit(process: ProcessId, rival: Rival) => What::Race(process, rival, true);
+    }
 }
 
 /// The number of SIGKILL on Linux.

@@ -36,9 +36,10 @@ use super::compile::{Action, EffectBuilder};
 use super::draw::{FaultDraw, Needs, whole_ms};
 use super::harm::Harm;
 use super::kind::Category;
+use super::rival::Rival;
 use super::text::form::{
-    BANDWIDTH, CHILD, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS, RANGES, RATE,
-    RULE, SIGNAL, SIZE, ZONE, number, span,
+    AT_COMMIT, BANDWIDTH, CHILD, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS,
+    RANGES, RATE, RIVAL, RULE, SIGNAL, SIZE, ZONE, number, span,
 };
 use super::text::{ParseError, Tokens, serde_ns};
 use super::what::{Between, Field};

@@ -5,9 +5,9 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::lex::name;
+use super::lex::{name, quoted};
 use super::{ParseError, Tokens, duration};
-use crate::fault::{Between, FaultKind};
+use crate::fault::{Between, FaultKind, Rival};
 use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos, parse_size};
 
 /// The text of a field of type `T`.
@@ -114,6 +114,15 @@ pub(crate) const CHILD: Form<String> = Form {
     parse: |t, expected| if t.accept_word("named") { t.name(expected) } else { Ok(String::new()) },
     print: |part| if part.is_empty() { String::new() } else { format!(" named {}", name(part)) },
 };
+pub(crate) const RIVAL: Form<Rival> =
+    Form::new("a rival: `copy`, `background`, `instance`, or `request` and its words", rival, print_rival);
+/// The form `at-commit`, which is absent for `false`.
+pub(crate) const AT_COMMIT: Form<bool> = Form {
+    lead: Lead::Nothing,
+    expected: "",
+    parse: |t, _| Ok(t.accept_word("at-commit")),
+    print: |is_set| if *is_set { " at-commit".into() } else { String::new() },
+};
 /// The form of a field without text, because the verb determines its value.
 pub(crate) const LATENT: Form<Latent> = Form {
     lead: Lead::Nothing,
@@ -139,6 +148,26 @@ fn links(t: &mut Tokens, expected: &str) -> Result<Between, ParseError> {
     let a = t.name(expected)?;
     t.mark("<->")?;
     Ok(Between::Two(a, t.process()?))
+}
+
+fn rival(t: &mut Tokens, expected: &str) -> Result<Rival, ParseError> {
+    if t.accept_word("request") {
+        let words = t.name("the words of a request, such as \"POST /orders\"")?;
+        return Ok(Rival::Request(words, if t.accept_mark("#") { number().parse(t)? } else { 1 }));
+    }
+    t.word(expected, |word| {
+        let known = [Rival::Copy, Rival::Background, Rival::Instance].into_iter().find(|it| print_rival(it) == word);
+        known.ok_or_else(|| "unknown rival: expected `copy`, `background`, `instance` or `request`".into())
+    })
+}
+
+fn print_rival(rival: &Rival) -> String {
+    match rival {
+        Rival::Copy => "copy".into(),
+        Rival::Request(words, nth) => format!("request {} #{nth}", quoted(words)),
+        Rival::Background => "background".into(),
+        Rival::Instance => "instance".into(),
+    }
 }
 
 fn groups(t: &mut Tokens) -> Result<Vec<Vec<String>>, ParseError> {

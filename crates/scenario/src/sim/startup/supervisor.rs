@@ -7,6 +7,7 @@ use std::rc::Weak;
 use std::time::Duration;
 
 use super::conditions::Conditions;
+use super::remains::StartKind;
 use crate::fault::Hit;
 use crate::process::Readiness;
 use crate::sim::{PlannedFaultInternals as _, Process, RunHooks, Sim};
@@ -254,5 +255,7 @@ impl Sim {
             let hooks = std::rc::Rc::clone(&self.hooks);
             self.execute(Time::MAX, Until::Condition(&mut || !hooks.supervisor.borrow().has_fault()));
         }
+        let has_checked_release = self.hooks.supervisor.borrow().cue.is_some();
+        self.read_remains(StartKind::Upgrade, has_checked_release);
     }
 }

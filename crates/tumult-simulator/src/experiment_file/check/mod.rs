@@ -8,7 +8,7 @@ use std::time::Duration;
 use tumult_scenario::fault::ConditionInternals as _;
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
-use super::definition::{Definition, Estimate, Hypothesis, Machine, Measure, When, keyed};
+use super::definition::{Definition, Estimate, Hypothesis, Machine, Measure, Search, When, keyed};
 use super::placeholders::{self, Number};
 use super::problem::Problem;
 use super::restart::Restart;
@@ -25,7 +25,7 @@ const PROCESSES_MAX: usize = 256;
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     check_keys(definition)?;
     let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`";
-    require(!definition.hypotheses.is_empty() || definition.checks_data(), "", reason)
+    require(definition.has_checks() || definition.has_built_in_checks(), "", reason)
 }
 
 /// Does the same for a definition that needs no check of its own.
@@ -112,13 +112,14 @@ fn crash_states(definition: &Definition) -> Result<(), Problem> {
 }
 
 pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
-    let reason = "a request search has one seed, and chooses the faults itself; remove this key";
+    let reason = "this search has one seed, and chooses the faults itself; remove this key";
     let excluded = [
         ("seeds", definition.seeds.is_some()),
         ("random_faults", definition.random_faults.is_some()),
         ("crash_states", definition.crash_states.is_some()),
     ];
-    let is_valid = definition.max_faults.is_none_or(|it| definition.search.is_some() && (1..=2).contains(&it));
+    let is_valid =
+        definition.max_faults.is_none_or(|it| definition.search == Some(Search::Requests) && (1..=2).contains(&it));
     require(is_valid, "max_faults", "expected 1 or 2, and `search = \"requests\"`")?;
     let spares = definition.random_faults.as_ref().is_some_and(|random| !random.spare.0.is_empty());
     let reason = format!("{reason}{}", if spares { ", and move `spare` to the top of the file" } else { "" });
@@ -231,7 +232,8 @@ pub(super) fn fault(key: &str, line: &str, definition: &Definition) -> Result<()
         }
     };
     let kind = fault.what.kind();
-    let needs_request = [FaultKind::Disconnect, FaultKind::Reject, FaultKind::Withhold].contains(&kind);
+    let needs_request =
+        [FaultKind::Disconnect, FaultKind::Reject, FaultKind::Withhold, FaultKind::Race].contains(&kind);
     require(
         request.is_some() || !needs_request,
         key,

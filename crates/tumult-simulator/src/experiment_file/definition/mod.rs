@@ -7,8 +7,11 @@ use std::num::{NonZeroU32, NonZeroU64};
 use std::time::Duration;
 
 use serde::Deserialize;
+use tumult_scenario::sim::PlannedFaultInternals as _;
+use tumult_sim::fault::FaultKind;
 use tumult_sim::journal::Outcome;
 
+use super::check::parse_fault;
 use super::consistency::Consistency;
 use super::failure_mode::{FailureMode, Guard};
 use super::invariants::DataInvariant;
@@ -114,6 +117,7 @@ pub(super) struct Definition {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Search {
     Requests,
+    Races,
 }
 
 impl Definition {
@@ -156,6 +160,18 @@ impl Definition {
             || !self.invariants.is_empty()
             || self.tested().is_some()
             || self.clients().any(|(_, client)| client.writes() || client.judges_replies())
+    }
+
+    /// Returns whether the file declares any check.
+    pub(super) fn has_checks(&self) -> bool {
+        self.checks_data() || !self.hypotheses.is_empty()
+    }
+
+    /// Returns whether it has races, or is about interrupted starts. Both bring their own checks.
+    pub(super) fn has_built_in_checks(&self) -> bool {
+        let mut faults = self.faults.iter().filter_map(|line| parse_fault(line).ok());
+        self.search.is_some_and(|search| search == Search::Races || self.clients().next().is_none())
+            || faults.any(|fault| fault.what.kind() == FaultKind::Race || fault.is_of_startup())
     }
 
     /// Returns whether the file is an experiment. With `consistency` or `test`, and no key that needs phases, it runs as a test.

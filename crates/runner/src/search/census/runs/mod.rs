@@ -178,7 +178,7 @@ impl<'a> Census<'a> {
             && (self.failures().filter(is_at_limit).count() as u64) + self.tally.stuck < SLOW_FAILURES_MAX
             && (self.tally.overran == 0 || self.tally.finding().is_none())
             // One seed shows whether the test is a simulation itself, which can make that search.
-            && (self.digests.is_empty() || self.other_search().is_none() && !self.search.bounds.requests)
+            && (self.digests.is_empty() || self.other_search().is_none() && self.search.bounds.traffic.is_none())
     }
 
     /// Returns the variable that asks for another search than that of seeds, which a census cannot make.

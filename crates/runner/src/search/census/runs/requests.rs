@@ -1,4 +1,4 @@
-//! Replaces the seeds of a census by a search of requests.
+//! Replaces the seeds of a census by a search of requests or races.
 
 use super::{Census, Ending, Finding};
 use tumult_base::judge::plain::classify_request_search;
@@ -9,7 +9,7 @@ use tumult_scenario::sim::PlannedFaultInternals as _;
 impl Census<'_> {
     /// Returns whether the user has asked for that search.
     pub const fn wants_requests(&self) -> bool {
-        self.search.bounds.requests
+        self.search.bounds.traffic.is_some()
     }
 
     /// Makes that search, if the first seed has passed. Returns its finding.

@@ -14,6 +14,9 @@ const REPLY_MAX: usize = 40;
 
 /// Names the `.await` of each dropped future, and the disturbed request with those that its sender has made next.
 pub(in crate::search) fn describe_disturbances(run: &RunOutcome) -> Vec<String> {
+    if !run.listing.races.explanation.is_empty() {
+        return run.listing.races.explanation.clone();
+    }
     let mut lines = vec![];
     for it in run.listing.suspensions.iter().filter(|it| it.is_cancelled) {
         lines.push(format!(

@@ -65,14 +65,15 @@ pub(super) fn describe<'a>(subject: &Subject, findings: impl Iterator<Item = Fin
             lines.extend(same[0].triggers().chain(same.iter().take(SHOWN).flat_map(|it| it.conditions())));
             lines.extend((same.len() > SHOWN).then(|| format!("    and {} more", same.len() - SHOWN)));
         }
-        if let Some(config) = alike[0].run.config.as_deref().filter(|_| number > 1) {
-            lines.push(format!(
-                "  {}",
-                subject.command(&Token { is_unexplained: true, ..Token::of(&subject.id, config) })
-            ));
-        }
+        lines.extend(replay_line(subject, alike[0].run).filter(|_| number > 1));
     }
     lines
+}
+
+/// Returns the line with the command that explains a failing run.
+pub(super) fn replay_line(subject: &Subject, run: &RunDigest) -> Option<String> {
+    let token = Token { is_unexplained: true, ..Token::of(&subject.id, run.config.as_deref()?) };
+    Some(format!("  {}", subject.command(&token)))
 }
 
 /// Returns the groups of items that are alike, directly or through others, in the order of their first items.

@@ -190,10 +190,15 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
     repeat(runner, config, None)
 }
 
-fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
+/// Makes a run that keeps its own verdict.
+pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
     (config.search.inspection, config.search.inquiry.echo) = (inspection, None);
     (config.search.snapshot, config.search.stop) = (None, None);
-    Runner { comparison: None, symptoms: None, ..runner.without_deadline() }.run_one(&config, false, Padding::NONE)
+    Runner { comparison: None, races: None, symptoms: None, ..runner.without_deadline() }.run_one(
+        &config,
+        false,
+        Padding::NONE,
+    )
 }
 
 /// Lets the `fault` of a run hit the request instead of the reply. Only a broken connection gives the same error then.
@@ -296,17 +301,20 @@ fn count(all: &[Exchange], message: &Message) -> usize {
 }
 
 impl Violation {
-    /// Fails a run, unless it has a finding already, or allows this one.
     fn record(self, run: &mut RunOutcome) {
         let Self { index, check: (id, title), what } = self;
         let exchange = &run.listing.exchanges[index];
         let process = Some(run.process_names[exchange.sender as usize].clone());
         let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
-        let finding = Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process };
-        run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
-        if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
-            run.failure.get_or_insert(finding);
-        }
+        record_finding(run, Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process });
+    }
+}
+
+/// Fails a run, unless it has a finding already, or allows this one.
+pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
+    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
+    if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
+        run.failure.get_or_insert(finding);
     }
 }
 

@@ -4,6 +4,9 @@
 //! `distinct` finds a request of each `shape` within the `focus`. `disturbances` and `series` have the faults for it, which
 //! `order` sorts. `causes` lists the findings, and `cause_lines` describes one. An ordinary test does not expect faults, so a
 //! `comparison` with the undisturbed run adds to its own verdict. The command supplies the check of its `retries`.
+//!
+//! The search of `races` starts from the same requests. It compares the `state` of the servers with that of `references`, and
+//! so does the check of the `remains` of an interrupted start.
 
 mod cause_lines;
 mod causes;
@@ -12,9 +15,13 @@ mod distinct;
 mod disturbances;
 mod focus;
 mod order;
+mod races;
+mod references;
+mod remains;
 mod retries;
 mod series;
 mod shape;
+mod state;
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -32,6 +39,8 @@ pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests, is_starting};
 use disturbances::{Disturbance, LONG, Oracle, Place, add_fault, at_requests, at_suspensions};
 use focus::Focus;
+pub(in crate::search) use races::Races;
+pub(in crate::search) use remains::Restarts;
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::Time;
@@ -90,13 +99,9 @@ impl Search {
         let (requests, ready_at) = (Requests::of(&first), first.executables.ready_at);
         let (mut places, extent) = self.first_places(&requests, oracle);
         let usual: BTreeSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();
-        self.record_first_run(&first, places.all.is_empty() && !self.subject.is_ordinary());
+        self.record_first_run(&first, (places.all.is_empty() && !self.subject.is_ordinary()).then_some(NO_REQUESTS));
 
-        let runner = Runner {
-            stops_at_failure: self.after_failure.is_none(),
-            deadline: runner.deadline,
-            ..runner.without_deadline()
-        };
+        let runner = self.walking_runner(runner);
         let max_faults = self.bounds.faults.unwrap_or(1);
         let mut walk = Walk::new((self, &runner), (&config, first), "faults", begun);
         let mut end = End::Passed;
@@ -143,10 +148,19 @@ impl Search {
         (places, extent)
     }
 
-    /// Records an undisturbed run that `lacks_places`, or that already shows the bug of its failure mode.
-    fn record_first_run(&self, run: &RunOutcome, lacks_places: bool) {
-        if lacks_places && run.failure.is_none() {
-            self.state.ledger().miss(Obligation::Search, "requests", &|| NO_REQUESTS.into());
+    /// Returns a runner that continues after a failure, unless the search must fail fast.
+    fn walking_runner<'a>(&self, runner: &Runner<'a>) -> Runner<'a> {
+        Runner {
+            stops_at_failure: self.after_failure.is_none(),
+            deadline: runner.deadline,
+            ..runner.without_deadline()
+        }
+    }
+
+    /// Records an undisturbed run that has a `lack` of places, or that already shows the bug of its failure mode.
+    fn record_first_run(&self, run: &RunOutcome, lack: Option<&str>) {
+        if let Some(why) = lack.filter(|_| run.failure.is_none()) {
+            self.state.ledger().miss(Obligation::Search, "requests", &|| why.into());
         }
         if self.symptoms.is_some_and(|it| it.appear_in(run)) {
             let why = || "the bug also shows without any fault of the search, so no such fault is its cause".into();

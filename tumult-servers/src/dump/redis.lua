@@ -34,7 +34,7 @@ for database in redis.call('INFO', 'keyspace'):gmatch('db(%d+):') do
     all[#all + 1] = { escaped(key), kind, read[kind] and read[kind](key) or rows({ redis.call('DUMP', key) }, 1) }
     -- A rotation keeps all elements. The longer name lets a finding show a changed element first.
     if kind == 'list' then
-      all[#all + 1] = { escaped(key) .. '[0]', 'string', rows({ redis.call('LINDEX', key, 0) }, 1) }
+      all[#all + 1] = { escaped(key) .. '[0]', 'head', rows({ redis.call('LINDEX', key, 0) }, 1) }
     end
   end
 end

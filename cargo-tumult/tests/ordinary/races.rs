@@ -1,0 +1,31 @@
+//! `--search races`, for the requests of a test and for a whole command.
+
+use crate::User;
+
+pub(crate) const MANIFEST: &str = "[package]\nname = 'visits'\nedition = '2024'\n[workspace]";
+
+#[test]
+fn request_to_a_service_in_the_process_of_its_test_is_raced() {
+    let user = User::new("races test");
+    let test =
+        |name: &str| user.run(&format!("cd visits && cargo tumult test --server redis --search races --strict {name}"));
+    test("atomic").has(0, &["1 passed", "2 passing races"]);
+    let found = test("racy");
+    found.has(1, &["LOST_UPDATE", "`visits` is `1` instead of `2`"]);
+    user.run(&format!("cd visits && {}", found.line("REPLAY "))).has(1, &["LOST_UPDATE"]);
+    user.run(&format!("cd visits && {}", found.pin())).has(0, &["pinned in "]);
+    test("racy").has(1, &[", pinned in "]);
+}
+
+#[test]
+fn command_races_with_a_second_instance() {
+    let user = User::new("races exec");
+    let exec = |first: &str| {
+        user.run(&format!(
+            "cargo tumult exec --server postgres --search races --strict -- \
+             psql -v ON_ERROR_STOP=1 -c '{first}' -c 'create table if not exists t ()'"
+        ))
+    };
+    exec("select 1").has(1, &["NEW_ERROR", "race program with instance at-commit"]);
+    exec("select pg_advisory_lock(1)").has(0, &["1 passed"]);
+}

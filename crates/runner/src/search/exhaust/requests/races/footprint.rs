@@ -1,0 +1,91 @@
+//! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses the pairs to try.
+
+use std::collections::BTreeSet;
+
+use super::super::shape::{ends_session, only_prepares};
+use super::units::end_of;
+use tumult_base::fixed_words;
+use tumult_base::message::{Operation, Verb};
+use tumult_scenario::requests::{Exchange, Listing};
+
+/// The number of a server, and a name on it; `None` if it can be any.
+type Name = (u32, Option<String>);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Footprint {
+    /// These include the written names, and all other words of statements.
+    touched: BTreeSet<Name>,
+    pub(super) written: BTreeSet<Name>,
+    /// The servers to which it writes with SQL.
+    pub(super) databases: BTreeSet<u32>,
+}
+
+impl Footprint {
+    /// Returns the footprint of some `calls` of a run.
+    pub(super) fn of(calls: &[usize], listing: &Listing) -> Self {
+        let mut footprint = Self::default();
+        for call in calls.iter().map(|call| &listing.exchanges[*call]).filter(|call| touches_data(call)) {
+            for operation in call.operations() {
+                footprint.add(call, operation);
+            }
+            // A stored function writes without naming its tables.
+            let has_target = footprint.written.iter().any(|(server, _)| *server == call.receiver);
+            if call.operations().next().is_none() || !has_target && has_synced(call, listing) {
+                footprint.written.insert((call.receiver, None));
+            }
+        }
+        footprint.touched.extend(footprint.written.iter().cloned());
+        footprint
+    }
+
+    fn add(&mut self, call: &Exchange, Operation { parts, verb, targets, .. }: &Operation) {
+        let on_server = |name: String| (call.receiver, Some(name));
+        if matches!(verb, Verb::Statement | Verb::Begin(_)) {
+            let words = parts[0].split(|c: char| !c.is_alphanumeric() && c != '_');
+            self.touched.extend(words.map(str::to_lowercase).map(on_server));
+            self.written.extend(targets.iter().cloned().map(on_server));
+            self.databases.extend((!targets.is_empty()).then_some(call.receiver));
+        } else if call.is_http || *verb == Verb::Procedure {
+            // Any two endpoints of another service can share data.
+            self.touched.insert((call.receiver, None));
+            self.written.extend((!targets.is_empty()).then_some((call.receiver, None)));
+        } else {
+            let family = |key: &String| on_server(fixed_words(key).collect());
+            self.touched.extend(parts.iter().skip(1).map(family));
+            self.written.extend(targets.iter().map(family));
+        }
+    }
+
+    pub(super) fn extend(&mut self, other: &Self) {
+        self.touched.extend(other.touched.iter().cloned());
+        self.written.extend(other.written.iter().cloned());
+        self.databases.extend(&other.databases);
+    }
+
+    /// Returns whether one writes something that the other touches.
+    pub(super) fn conflicts_with(&self, other: &Self) -> bool {
+        self.written.iter().any(|name| other.touches(name)) || other.written.iter().any(|name| self.touches(name))
+    }
+
+    fn touches(&self, name @ (server, within): &Name) -> bool {
+        let first = self.touched.range((*server, None)..).next().filter(|(own, _)| own == server);
+        first.is_some_and(|(_, own)| own.is_none() || within.is_none() || self.touched.contains(name))
+    }
+}
+
+/// Returns whether the moment of a call can matter, unlike that of a login, a ping or a mere `BEGIN`.
+pub(super) fn touches_data(call: &Exchange) -> bool {
+    let is_idle = |operation: &Operation| {
+        operation.targets.is_empty()
+            && matches!(operation.verb, Verb::Begin(_) | Verb::Isolate(_) | Verb::IsolateSession(_) | Verb::Ping)
+    };
+    let only_controls = call.operations().next().is_some() && call.operations().all(is_idle);
+    !(only_controls || only_prepares(call) || ends_session(call))
+}
+
+/// Returns whether the server has synced its disk during a call, as it does for a commit.
+pub(super) fn has_synced(call: &Exchange, listing: &Listing) -> bool {
+    let syncs = &listing.races.syncs;
+    let later = syncs[syncs.partition_point(|(_, at)| *at < call.sent)..].iter();
+    later.take_while(|(_, at)| *at < end_of(call)).any(|(server, _)| *server == call.receiver)
+}

@@ -1,0 +1,172 @@
+//! A search of races: holds each distinct piece of work at each of its calls, and lets a rival run meanwhile.
+//!
+//! - The `workload` of an undisturbed run consists of `units`, whose `footprint`s decide the pairs. `scripts` has the
+//!   instructions for each race, and `staging` finds them again for a fault that a test or a token names.
+//! - The `referee` compares the `outcome` of a race with those of the serial orders, and `anomaly` classifies the
+//!   difference. `lines` describes the race.
+
+mod anomaly;
+mod footprint;
+mod http;
+mod lines;
+mod outcome;
+mod referee;
+mod scripts;
+mod staging;
+mod units;
+mod workload;
+
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use super::causes::replay_line;
+use super::distinct::{Moment, Requests, describe};
+use super::disturbances::{add_fault, planned};
+use super::focus::Focus;
+use super::references::run_plainly;
+use crate::search::builder::Search;
+use crate::search::exhaust::End;
+use crate::search::exhaust::walk::{Round, Trial, Walk};
+use crate::search::found::Found;
+use crate::search::padding::Padding;
+use crate::search::runner::Runner;
+pub(in crate::search) use staging::Races;
+use tumult_base::judge::Obligation;
+use tumult_scenario::fault::{PlannedFault, What};
+use tumult_scenario::races::{Hold, Order, Script, Staging};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+use units::Origin;
+use workload::Workload;
+
+const NO_PAIRS: &str = "the search has no races: while a fault can occur, no request, job or start writes to a database or \
+                        to another service over TCP; add a workload that does, lengthen DURING, or use another search";
+
+/// One case of the search.
+struct Race {
+    script: Script,
+    fault: PlannedFault,
+}
+
+impl Search {
+    /// Tries each race of each pair.
+    pub(in crate::search) fn exhaust_races(&self, runner: &Runner<'_>, begun: Instant) -> Found {
+        let (config, gaps) = take_turns(runner, &self.plain_settings(runner));
+        let first = runner.run_one(&config, false, Padding::NONE);
+        let (workload, focus) = (Workload::of(&first), Focus::of(self, &first));
+        let races = races_of(&workload, &focus);
+        focus.record(self);
+        for gap in gaps.iter().chain(&gaps_of(&workload)) {
+            self.state.ledger().miss(Obligation::Comparison, gap, &|| gap.clone());
+        }
+        self.record_first_run(&first, (races.is_empty() && !self.subject.is_ordinary()).then_some(NO_PAIRS));
+
+        let ready_at = first.executables.ready_at;
+        let config_of = |(race, _): Trial| {
+            let (Race { script, fault }, mut config) = (&races[race], config.clone());
+            add_fault(&mut config, fault, ready_at);
+            config.search.request_at = Some(script.from);
+            config.search.staging.as_mut().expect("requests take turns").script = Ok(script.clone());
+            config
+        };
+        let runner = self.walking_runner(runner);
+        let mut walk = Walk::new((self, &runner), (&config, first), "races", begun);
+        let round = Round { faults: 1, can_resume: self.symptoms.is_none() };
+        let (end, _) = walk.run(round, &vec![1; races.len()], &config_of, &|_| ());
+        let note = self.describe_races(&walk, &races, end);
+        walk.conclude(end, &note, begun)
+    }
+
+    /// Describes the extent of the search, and each kind of failure of each held piece of work with its first trigger.
+    fn describe_races(&self, walk: &Walk<'_>, races: &[Race], end: End) -> String {
+        let pairs = races.chunk_by(|one, next| one.script.parties == next.script.parties).count();
+        let share = if walk.done < races.len() { format!("{} of ", walk.done) } else { String::new() };
+        let extent = format!("{share}{} of {}", counted(races.len(), "race"), counted(pairs, "pair"));
+        let mut known = BTreeSet::new();
+        let failures =
+            walk.failures().filter_map(|((race, _), run)| Some((&races[race], run, run.failure.as_deref()?)));
+        let causes: Vec<_> =
+            failures.filter(|(race, _, it)| known.insert((race.script.start, it.signature()))).collect();
+        let mut lines = vec![format!("the search has tried {extent}; this report explains cause 1")];
+        for (number, (Race { fault, .. }, run, failure)) in (1..).zip(&causes) {
+            let text = failure.to_string();
+            lines.push(format!("cause {number} of {}: {}", causes.len(), text.lines().next().unwrap_or_default()));
+            lines.push(format!("  trigger: {} {}", fault.when, fault.what));
+            lines.extend(replay_line(&self.subject, run).filter(|_| number > 1));
+        }
+        match end {
+            End::Failed if causes.is_empty() => "the run fails without any race of the search".into(),
+            End::Failed => lines.join("\n"),
+            _ if self.symptoms.is_some() => format!("the search for the bug has tried {extent}"),
+            End::Passed | End::Interrupted => format!("no counterexample in {extent}"),
+        }
+    }
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns the races in the order in which they are tried. Those of one pair are adjacent.
+fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
+    let (later, of_startup, mut races) = (Requests::of(workload.run), Requests::of_startup(workload.run), vec![]);
+    for held in workload.kinds.iter().filter_map(|kind| workload.held(kind)) {
+        let requests = if workload.is_in_period(held) { &later } else { &of_startup };
+        let place = |(call, hold): (usize, Hold)| {
+            let request = requests.all.iter().find(|it| it.index == call && (it.is_answered || hold != Hold::Reply))?;
+            let moment = if hold == Hold::Reply { Moment::Reply } else { Moment::Request };
+            (focus.includes(call) || focus.includes(held.start))
+                .then(|| (call, hold, requests.condition(request, moment)))
+        };
+        let places = LazyCell::new(|| workload.holds(held).into_iter().filter_map(place).collect::<Vec<_>>());
+        for rival in workload.rivals(held) {
+            let script = places.first().and_then(|(call, hold, _)| workload.script((*call, *hold), &rival).ok());
+            let Some(script) = script else { continue };
+            for (call, hold, condition) in places.iter().cloned() {
+                let what =
+                    What::Race(requests.name(workload.exchange(call).sender), rival.clone(), hold == Hold::Commit);
+                let script = Script { order: Order::Overlap(call, hold), ..script.clone() };
+                races.push(Race { script, fault: planned(workload.run, condition, what, None) });
+            }
+        }
+    }
+    // Most published races need only a copy. A race of the startup cannot continue from a snapshot.
+    races.sort_by_key(|race| (race.script.is_in_startup, !race.script.is_symmetric()));
+    races
+}
+
+/// Describes the requests that the search cannot hold, and the databases that it cannot read.
+fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
+    let (run, mut gaps) = (workload.run, BTreeSet::new());
+    for kind in workload.kinds.iter().filter(|kind| !kind.footprint.written.is_empty()) {
+        let crowded =
+            workload.units_of(kind).find(|it| it.origin == Origin::CrowdedRequest && workload.is_in_period(it));
+        if let Some(unit) = crowded.filter(|_| workload.held(kind).is_none()) {
+            let request = http::words(workload.exchange(unit.start));
+            gaps.insert(format!("`{request}` was not raced, because it never ran alone; send fewer requests"));
+        }
+        for server in kind.footprint.databases.difference(&run.listing.races.readable) {
+            let fix = "use a server preset (in Rust with the feature `workloads`), or `Sim::data_of`";
+            gaps.insert(format!("the data of {} was not compared; {fix}", run.process_names[*server as usize]));
+        }
+    }
+    gaps
+}
+
+/// Returns the settings with which the requests of clients take turns, and describes those that cannot be copied.
+fn take_turns(runner: &Runner<'_>, config: &SimConfig) -> (SimConfig, Vec<String>) {
+    let mut config = config.clone();
+    (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(BTreeSet::new())));
+    let survey = run_plainly(runner, &config);
+    let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
+    let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));
+    config.search.staging = Some(Staging::without_race(usable.into_iter().map(|request| request.route()).collect()));
+    let gap =
+        |it| format!("requests like `{}` were not copied; send them as HTTP/1.1, without TLS", describe(&survey, it));
+    let others = others.into_iter().filter(|request| !survey.listing.races.readable.contains(&request.receiver));
+    (config, others.map(gap).collect())
+}
+
+const fn is_race(fault: &PlannedFault) -> bool {
+    matches!(fault.what, What::Race(..))
+}

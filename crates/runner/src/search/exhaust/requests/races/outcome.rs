@@ -1,0 +1,123 @@
+//! [`Outcome`]: the results of both sides of a race, and the state that they leave.
+
+use std::collections::BTreeSet;
+
+use super::super::state::{Source, State, gaps};
+use super::http;
+use tumult_base::message::{Meaning, Verb};
+use tumult_base::{shortened, words};
+use tumult_scenario::races::{Ending, Script, Side, Work};
+use tumult_scenario::requests::Exchange;
+use tumult_scenario::sim::RunOutcome;
+
+/// Maximum number of characters of a reply in a report.
+const SHOWN: usize = 100;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Outcome {
+    /// The result of each side, and its description.
+    pub(super) results: [(Status, String); 2],
+    pub(super) state: State,
+    /// The possibly random words that a service has sent before it had received them.
+    pub(super) inventions: BTreeSet<String>,
+    /// The reasons for which some data is unknown.
+    pub(super) gaps: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Status {
+    #[default]
+    Success,
+    /// The side has declined its work: with a status from 400 to 499 or 503, or by an exit of its own accord.
+    Refusal,
+    /// Any other status from 500 on, an exit after an error of a server, or no end at all.
+    Error,
+}
+
+impl Outcome {
+    /// Returns the outcome of a run that has ended with its observation.
+    pub(super) fn of(run: &RunOutcome, script: &Script) -> Option<Self> {
+        let observation = run.listing.races.observation.as_ref()?;
+        let traffic = &run.listing.exchanges[script.start..observation.exchanges];
+        let (mut state, gaps) = (State::default(), gaps(&observation.dumps, &run.process_names).collect());
+        observation.dumps.values().flatten().for_each(|data| state.add_data(data));
+        let own = run.listing.races.course.as_ref()?.endings.iter().map(|it| (Source::Replies, "", it));
+        let later = script.probes.iter().zip(&observation.probes).map(|(probe, it)| (Source::Probe, &*probe.words, it));
+        for (source, name, ending) in own.chain(later) {
+            // The words of a refusal depend on the place at which a conflict is noticed.
+            if let Ending::Reply(reply) = ending
+                && (source == Source::Probe || status_of(reply) == Status::Success)
+            {
+                let status = format!("status={}", http::status(reply).unwrap_or_default());
+                state.add_row(source, name, [&*status, &http::body(reply)]);
+            }
+        }
+        let outbound = traffic.iter().filter(|it| it.is_http && it.bytes.is_empty()).flat_map(Exchange::operations);
+        for operation in outbound.filter(|operation| operation.verb == Verb::Other) {
+            state.add_row(Source::Calls, &operation.kind, []);
+        }
+        Some(Self { results: results(run, script)?, state, inventions: inventions(traffic), gaps })
+    }
+
+    pub(super) fn statuses(&self) -> [Status; 2] {
+        self.results.each_ref().map(|(status, _)| *status)
+    }
+
+    pub(super) fn count(&self, status: Status) -> usize {
+        self.statuses().into_iter().filter(|own| *own == status).count()
+    }
+}
+
+/// Returns the result of each side with its description, unless the run has ended during the race.
+pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Status, String); 2]> {
+    let (record, later) = (&run.listing.races, run.listing.exchanges.get(script.start..)?);
+    let endings = &record.course.as_ref()?.endings;
+    Some([Side::Held, Side::Rival].map(|side| match (&endings[side as usize], &script.party(side).work) {
+        (Ending::Reply(reply), _) => {
+            let status = http::status(reply).map(|code| code.to_string()).unwrap_or_default();
+            let text = format!("{status} {}", http::body(reply)).split_whitespace().collect::<Vec<_>>().join(" ");
+            (status_of(reply), format!("gets `{}`", shortened(&text, SHOWN)))
+        }
+        (Ending::Exit(Some(0)), _) => (Status::Success, "exits with 0".into()),
+        (Ending::Exit(Some(code)), Work::Start { process, .. }) => {
+            let process = if side == Side::Held { Some(*process) } else { record.twin };
+            let mut replies = later.iter().filter(|it| Some(it.sender) == process).flat_map(Exchange::reply_parts);
+            match replies.rfind(|reply| reply.meaning == Meaning::Error) {
+                Some(error) => (Status::Error, format!("exits with {code} after `{}`", shortened(&error.text, SHOWN))),
+                None => (Status::Refusal, format!("exits with {code}")),
+            }
+        }
+        (Ending::Exit(_), _) => (Status::Error, "crashes".into()),
+        (Ending::Stuck, Work::Request(_)) => (Status::Error, "gets no reply".into()),
+        (Ending::Stuck, _) => (Status::Error, "does not end".into()),
+        (Ending::Nothing, _) => (Status::Success, "goes on".into()),
+    }))
+}
+
+fn status_of(reply: &[u8]) -> Status {
+    match http::status(reply) {
+        Some(400..500 | 503) => Status::Refusal,
+        Some(500..) => Status::Error,
+        _ => Status::Success,
+    }
+}
+
+/// A shorter word can occur in a request by chance, and one in lower case is probably a constant.
+fn may_be_random(word: &str) -> bool {
+    word.len() >= 5 && !word.bytes().all(|byte| byte.is_ascii_lowercase())
+}
+
+fn inventions(traffic: &[Exchange]) -> BTreeSet<String> {
+    let (mut seen, mut invented) = (BTreeSet::new(), BTreeSet::new());
+    for exchange in traffic {
+        for (messages, is_of_service) in
+            [(&exchange.request[..], exchange.bytes.is_empty()), (exchange.reply_parts(), false)]
+        {
+            let all = messages.iter().flat_map(|it| words(&it.text).map(|word| &it.text[word]));
+            invented.extend(
+                all.filter(|word| seen.insert(*word) && is_of_service && may_be_random(word)).map(str::to_owned),
+            );
+        }
+    }
+    invented
+}

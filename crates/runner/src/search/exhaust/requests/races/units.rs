@@ -1,0 +1,127 @@
+//! Divides the exchanges of an undisturbed run into [`Unit`]s of work: requests, background work and starts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::super::distinct::is_starting;
+use super::super::shape::main_message;
+use tumult_base::Time;
+use tumult_scenario::requests::{Exchange, Route};
+use tumult_scenario::sim::RunOutcome;
+
+/// A longer pause between two calls, or a longer wait for a reply, ends a piece of background work.
+const PAUSE_MAX: Duration = Duration::from_millis(50);
+
+/// A piece of work.
+#[derive(Debug)]
+pub(super) struct Unit {
+    pub(super) origin: Origin,
+    /// The process that does it.
+    pub(super) process: u32,
+    /// The index of its first exchange. For a request, that is the request itself.
+    pub(super) start: usize,
+    /// The indexes of the exchanges that it causes.
+    pub(super) calls: Vec<usize>,
+    pub(super) begun: Time,
+    pub(super) ended: Time,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Origin {
+    /// A client has asked for it.
+    Request,
+    /// The same, but other requests were under way, so some of its calls may be theirs.
+    CrowdedRequest,
+    /// A worker or a timer has begun it.
+    Background,
+    /// A process is starting, or a command is running.
+    Start,
+}
+
+/// Returns the routes from clients to services, each with a request during which the service has made a call.
+pub(super) fn entrances(all: &[Exchange]) -> BTreeMap<Route, usize> {
+    let (mut outer, mut inner) = (BTreeMap::new(), BTreeSet::new());
+    for (index, request) in all.iter().enumerate() {
+        let calls = until_reply(all, index, index + 1).map(|call| all[call].route());
+        for route in calls.filter(|route| route.sender == request.receiver && *route != request.route()) {
+            outer.entry(request.route()).or_insert(index);
+            inner.insert(route);
+        }
+    }
+    outer.retain(|route, _| !inner.contains(route));
+    outer
+}
+
+/// Returns whether the bytes of a request mean the same on a new connection. A line of text probably does.
+pub(super) fn can_copy(request: &Exchange) -> bool {
+    request.is_http || !request.is_decoded && main_message(request).is_some()
+}
+
+/// Returns the indexes of the exchanges from `first` on that begin before the reply to a `request`.
+fn until_reply(all: &[Exchange], request: usize, first: usize) -> impl Iterator<Item = usize> {
+    let end = all[request].reply.as_ref().map_or(0, |reply| reply.position);
+    (first..all.len()).take_while(move |index| all[*index].position < end)
+}
+
+pub(super) fn end_of(exchange: &Exchange) -> Time {
+    exchange.reply.as_ref().map_or(exchange.sent, |reply| reply.ended)
+}
+
+/// Returns the units of a run whose requests have taken turns, in their order.
+pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
+    let (all, record) = (&run.listing.exchanges, &run.listing.races);
+    let mut units = requests(run);
+    let claimed: BTreeSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
+    // A command that sends requests is a workload, and not a piece of work.
+    let command = record.traits.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
+    let mut latest = BTreeMap::<u32, usize>::new();
+    for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
+        let is_start = Some(call.sender) == command || is_starting(run, call);
+        let origin = if is_start { Origin::Start } else { Origin::Background };
+        let is_wait = !is_start && end_of(call) > call.sent + PAUSE_MAX;
+        let ended = if is_wait { call.sent } else { end_of(call) };
+        let continues = |unit: &&mut Unit| unit.origin == origin && (is_start || call.sent <= unit.ended + PAUSE_MAX);
+        if let Some(unit) = latest.get(&call.sender).map(|unit| &mut units[*unit]).filter(continues) {
+            unit.calls.push(index);
+            unit.ended = unit.ended.max(ended);
+        } else {
+            latest.insert(call.sender, units.len());
+            units.push(Unit {
+                origin,
+                process: call.sender,
+                start: index,
+                calls: vec![index],
+                begun: call.sent,
+                ended,
+            });
+        }
+    }
+    units.sort_by_key(|unit| unit.start);
+    units
+}
+
+fn requests(run: &RunOutcome) -> Vec<Unit> {
+    let (all, turns) = (&run.listing.exchanges, &run.listing.races.turns);
+    let mut units: Vec<Unit> = vec![];
+    for (&start, turn) in turns {
+        let Some(reply) = &all[start].reply else { continue };
+        let (process, mut calls) = (all[start].receiver, vec![]);
+        let mut involved = BTreeSet::from([process]);
+        for call in until_reply(all, start, turn.exchanges).filter(|call| !turns.contains_key(call)) {
+            if involved.contains(&all[call].sender) {
+                involved.insert(all[call].receiver);
+                calls.push(call);
+            }
+        }
+        let mut unit = Unit { origin: Origin::Request, process, start, calls, begun: turn.at, ended: reply.sent };
+        // A long poll must not spoil the requests within it.
+        for earlier in units.iter_mut().rev().take(1).filter(|earlier| earlier.ended > turn.at) {
+            earlier.origin = Origin::CrowdedRequest;
+            if earlier.ended <= unit.ended {
+                unit.origin = Origin::CrowdedRequest;
+            }
+        }
+        units.push(unit);
+    }
+    units
+}

@@ -1,0 +1,208 @@
+//! [`Workload`]: the work of an undisturbed run, and the pairs in it that can race.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::super::shape::{WORDS, main_message, outline};
+use super::footprint::{Footprint, has_synced, touches_data};
+use super::http;
+use super::units::{self, Origin, Unit};
+use tumult_base::message::Verb;
+use tumult_base::{is_value, words};
+use tumult_scenario::fault::Rival;
+use tumult_scenario::races::Hold;
+use tumult_scenario::requests::{Exchange, Pattern};
+use tumult_scenario::sim::RunOutcome;
+
+/// Number of the equal calls of one unit at which it is held.
+const REPETITIONS_MAX: usize = 3;
+/// A client cannot guess a value of this length.
+const SECRET_LEN: usize = 8;
+
+pub(super) struct Workload<'a> {
+    pub(super) run: &'a RunOutcome,
+    pub(super) units: Vec<Unit>,
+    pub(super) kinds: Vec<Kind>,
+}
+
+/// The units that differ only in their values.
+#[derive(Default)]
+pub(super) struct Kind {
+    /// Their indexes; at least one.
+    pub(super) units: Vec<usize>,
+    pub(super) footprint: Footprint,
+    /// The words of their request.
+    pub(super) request: Option<String>,
+    /// Whether that request is a `GET` that at most fills a cache.
+    pub(super) only_reads: bool,
+}
+
+impl<'a> Workload<'a> {
+    pub(super) fn of(run: &'a RunOutcome) -> Self {
+        let (all, units) = (&run.listing.exchanges, units::of(run));
+        let mut kinds = BTreeMap::<_, Kind>::new();
+        for (index, unit) in units.iter().enumerate() {
+            let footprint = Footprint::of(&unit.calls, &run.listing);
+            let is_request = matches!(unit.origin, Origin::Request | Origin::CrowdedRequest);
+            let request = is_request.then(|| words_of(&all[unit.start]));
+            let calls = unit.calls.iter().map(|call| &all[*call]).filter(|call| touches_data(call));
+            let calls: BTreeSet<String> = calls.map(kind_of_call).collect();
+            let owner = (!is_request).then_some((unit.origin, unit.process));
+            let kind = kinds.entry((owner, request.clone(), calls, footprint.written.clone())).or_default();
+            kind.only_reads = http::is_safe(&all[unit.start].bytes) && footprint.databases.is_empty();
+            kind.request = request;
+            kind.footprint.extend(&footprint);
+            kind.units.push(index);
+        }
+        let mut kinds: Vec<Kind> = kinds.into_values().collect();
+        kinds.sort_by_key(|kind| (kind.only_reads || kind.footprint.written.is_empty(), kind.units[0]));
+        Self { run, units, kinds }
+    }
+
+    pub(super) fn exchange(&self, index: usize) -> &'a Exchange {
+        &self.run.listing.exchanges[index]
+    }
+
+    pub(super) fn kind_of(&self, unit: &Unit) -> &Kind {
+        let index = self.units.partition_point(|other| other.start < unit.start);
+        self.kinds.iter().find(|kind| kind.units.binary_search(&index).is_ok()).expect("each unit has a kind")
+    }
+
+    pub(super) fn units_of<'w>(&'w self, kind: &'w Kind) -> impl Iterator<Item = &'w Unit> {
+        kind.units.iter().map(|unit| &self.units[*unit])
+    }
+
+    /// Returns whether a fault can wait for each call of a unit.
+    pub(super) fn is_in_period(&self, unit: &Unit) -> bool {
+        let ends = [unit.start].into_iter().chain(unit.calls.last().copied());
+        ends.map(|index| self.exchange(index).position).all(|position| self.run.listing.period.contains(&position))
+    }
+
+    /// Returns the unit of a kind that the search holds.
+    pub(super) fn held<'w>(&'w self, kind: &'w Kind) -> Option<&'w Unit> {
+        self.units_of(kind).find(|unit| match unit.origin {
+            Origin::Request | Origin::Background => self.is_in_period(unit),
+            Origin::Start => !kind.footprint.written.is_empty(),
+            Origin::CrowdedRequest => false,
+        })
+    }
+
+    /// Returns the rivals of a unit.
+    pub(super) fn rivals(&self, held: &Unit) -> Vec<Rival> {
+        if held.origin == Origin::Start {
+            return vec![Rival::Instance];
+        }
+        let own = self.kind_of(held);
+        let related = self.kinds.iter().filter(|kind| kind.footprint.conflicts_with(&own.footprint));
+        let mut sent = BTreeSet::from([&self.exchange(held.start).bytes]);
+        let others =
+            related.filter(|kind| !(kind.only_reads && own.only_reads)).filter_map(|it| self.partner(held, it));
+        let others = others.filter(|other| sent.insert(&self.exchange(other.start).bytes));
+        let copy = (held.origin == Origin::Request && !own.footprint.written.is_empty()).then_some(Rival::Copy);
+        let background = self.next_background(held).map(|_| Rival::Background);
+        copy.into_iter().chain(others.map(|other| self.as_rival(other))).chain(background).collect()
+    }
+
+    /// Returns the request of a kind that most likely concerns the same rows as `held`, and has not yet taken effect.
+    pub(super) fn partner<'w>(&'w self, held: &Unit, kind: &'w Kind) -> Option<&'w Unit> {
+        kind.request.as_ref()?;
+        let named = if held.origin == Origin::Background { &held.calls[..] } else { &[held.start] };
+        let ours: BTreeSet<&str> = named.iter().flat_map(|index| values(self.exchange(*index))).collect();
+        let mut others: Vec<&Unit> =
+            self.units_of(kind).filter(|it| it.start != held.start && self.counts(it)).collect();
+        others.sort_by_cached_key(|other| {
+            let shared = values(self.exchange(other.start)).intersection(&ours).count();
+            (Reverse(shared), other.start < held.start, other.start.abs_diff(held.start))
+        });
+        others.into_iter().find(|other| !self.needs_later_reply(other, held))
+    }
+
+    /// Returns whether a request contains an ID or a token that its client learns only after `held` has begun.
+    fn needs_later_reply(&self, request: &Unit, held: &Unit) -> bool {
+        let text = String::from_utf8_lossy(&self.exchange(request.start).bytes);
+        let mut secrets = words(&text).map(|word| &text[word]).filter(|it| is_value(it) && it.len() >= SECRET_LEN);
+        secrets.any(|secret| {
+            let has = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(secret);
+            let mut earlier = self.run.listing.races.turns.range(..request.start).map(|(n, _)| (*n, self.exchange(*n)));
+            let first = earlier.find(|(_, it)| has(&it.bytes) || it.reply.iter().any(|reply| has(&reply.bytes)));
+            first.is_some_and(|(index, first)| index >= held.start && !has(&first.bytes))
+        })
+    }
+
+    /// Returns whether a request counts for the number of a [`Rival`].
+    fn counts(&self, unit: &Unit) -> bool {
+        let request = self.exchange(unit.start);
+        !request.bytes.is_empty() && request.position >= self.run.listing.period.start
+    }
+
+    /// Returns the requests with these words, as a [`Rival`] counts them.
+    pub(super) fn requests_with(&self, words: &str) -> impl Iterator<Item = &Unit> + use<'_, 'a> {
+        let (pattern, all) = (Pattern { request: words.into(), ..Pattern::default() }, &self.run.listing.exchanges);
+        self.units.iter().filter(move |unit| self.counts(unit) && pattern.matches(&all[unit.start], all))
+    }
+
+    fn as_rival(&self, request: &Unit) -> Rival {
+        let words = words_of(self.exchange(request.start));
+        let nth = self.requests_with(&words).take_while(|other| other.start <= request.start).count();
+        Rival::Request(words, nth as u64)
+    }
+
+    /// Returns the background work that writes anything, and conflicts with `footprint`.
+    pub(super) fn background_for<'w>(&'w self, footprint: &'w Footprint) -> impl Iterator<Item = &'w Unit> {
+        let writers = self.kinds.iter().filter(|kind| kind.request.is_none() && !kind.footprint.written.is_empty());
+        let all = writers.flat_map(|kind| self.units_of(kind)).filter(|unit| unit.origin == Origin::Background);
+        // A worker that waits for a queue has named it in an earlier unit.
+        let related = self.kinds.iter().filter(|it| it.request.is_none() && it.footprint.conflicts_with(footprint));
+        let related = related.map(|kind| &self.units[kind.units[0]]).filter(|it| it.origin == Origin::Background);
+        let workers: BTreeSet<u32> = related.map(|unit| unit.process).collect();
+        all.filter(move |unit| workers.contains(&unit.process))
+    }
+
+    /// Returns the first such work that could run while a unit is held. A worker that is held does nothing else, but an
+    /// idle one can take its job.
+    pub(super) fn next_background(&self, held: &Unit) -> Option<&Unit> {
+        let own = self.kind_of(held);
+        let is_next = |unit: &&Unit| unit.ended > held.begun;
+        if held.origin != Origin::Background {
+            return self.background_for(&own.footprint).filter(is_next).min_by_key(|unit| unit.start);
+        }
+        let others = self.units.iter().filter(|it| it.origin == Origin::Background && it.process != held.process);
+        others.filter(is_next).find(|other| self.kind_of(other).footprint.conflicts_with(&own.footprint))
+    }
+
+    /// Returns the places at which a unit is held. Most races lie just before its last write, so the last comes first.
+    pub(super) fn holds(&self, held: &Unit) -> Vec<(usize, Hold)> {
+        let (mut holds, mut seen) = (vec![], BTreeMap::<String, usize>::new());
+        let calls = || held.calls.iter().copied().filter(|call| touches_data(self.exchange(*call)));
+        for (index, call) in calls().map(|index| (index, self.exchange(index))) {
+            if *seen.entry(kind_of_call(call)).and_modify(|count| *count += 1).or_insert(1) > REPETITIONS_MAX {
+                continue;
+            }
+            let has_statement = call.operations().any(|it| matches!(it.verb, Verb::Statement | Verb::Begin(_)));
+            holds.extend((has_statement && has_synced(call, &self.run.listing)).then_some((index, Hold::Commit)));
+            holds.extend((index != held.start).then_some((index, Hold::Request)));
+        }
+        holds.reverse();
+        // A race without a wait for a lock is easier to understand.
+        holds.sort_by_key(|(call, _)| self.exchange(*call).operations().any(|it| it.verb == Verb::Commit));
+        // A handler can change its own memory after its last call.
+        let last =
+            calls().next_back().filter(|it| held.origin == Origin::Request && self.exchange(*it).reply.is_some());
+        holds.extend(last.map(|call| (call, Hold::Reply)));
+        holds
+    }
+}
+
+fn words_of(request: &Exchange) -> String {
+    main_message(request).map(|main| outline(main, WORDS)).unwrap_or_default()
+}
+
+/// Returns a text that is equal for calls that differ only in their values.
+fn kind_of_call(call: &Exchange) -> String {
+    call.operations().map(|it| it.kind.clone()).reduce(|all, next| all + ";" + &next).unwrap_or_else(|| words_of(call))
+}
+
+fn values(exchange: &Exchange) -> BTreeSet<&str> {
+    let all = exchange.request.iter().flat_map(|it| words(&it.text).map(|word| &it.text[word]));
+    all.filter(|word| is_value(word)).collect()
+}

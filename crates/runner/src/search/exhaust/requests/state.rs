@@ -1,0 +1,228 @@
+//! [`State`]: data and replies as the values of their fields, without those that differ from run to run.
+//!
+//! Each field is compared on its own. Rows have no stable identity, because their numbers depend on the order of the writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde_json::Value;
+
+use tumult_base::{shortened, words};
+use tumult_scenario::data::{Data, Dumps};
+
+/// Number of values that a description lists, and the maximum number of characters of each.
+const SHOWN: usize = 3;
+const VALUE_MAX: usize = 60;
+
+/// A column of a table, a path in the JSON of a column, or the rows themselves.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Field {
+    pub(super) source: Source,
+    pub(super) collection: String,
+    /// `None` for the field that has one empty value for each row.
+    pub(super) path: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Source {
+    /// A table of a database.
+    Table,
+    /// A list or a stream of a server that may be a cache.
+    Queue,
+    /// Any other key of such a server.
+    Key,
+    /// The reply to a later request.
+    Probe,
+    /// The requests that a service has sent to others.
+    Calls,
+    /// The replies to the two sides of a race.
+    Replies,
+}
+
+/// How often each value occurs.
+pub(super) type Values = BTreeMap<String, usize>;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct State {
+    fields: BTreeMap<Field, Values>,
+    /// The whole rows of each collection, for reports.
+    rows: BTreeMap<String, Values>,
+}
+
+impl Field {
+    /// Returns whether it probably holds a serial number, which has gaps after a rollback.
+    pub(super) fn is_id(&self) -> bool {
+        let name = self.path.as_deref().and_then(|path| path.rsplit(['.', '_']).next());
+        name.is_some_and(|name| name.eq_ignore_ascii_case("id") || name.ends_with("Id"))
+    }
+}
+
+impl fmt::Display for Field {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, path) = (&self.collection, self.path.as_deref().unwrap_or_default());
+        let part = if path.is_empty() { String::new() } else { format!("`{}` in ", &path[1..]) };
+        match self.source {
+            Source::Probe => write!(f, "{part}the next reply to {name}"),
+            Source::Replies => write!(f, "{part}one of their replies"),
+            Source::Calls => write!(f, "the request `{name}`"),
+            Source::Table | Source::Queue | Source::Key => write!(f, "`{name}{path}`"),
+        }
+    }
+}
+
+impl State {
+    pub(super) fn add_data(&mut self, data: &Data) {
+        for row in &data.rows {
+            let source = match (data.may_be_cache, row.is_item) {
+                (false, _) => Source::Table,
+                (true, true) => Source::Queue,
+                (true, false) => Source::Key,
+            };
+            self.add_row(source, &masked(&row.collection), row.data().map(String::as_str));
+        }
+    }
+
+    /// Adds a row whose columns are each `name=value`, or only a value.
+    pub(super) fn add_row<'a>(&mut self, source: Source, collection: &str, columns: impl IntoIterator<Item = &'a str>) {
+        let field = |path| Field { source, collection: collection.into(), path };
+        let (mut whole, mut leaves) = (vec![], vec![]);
+        for column in columns {
+            let is_name = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "_-:".contains(c));
+            let named = column.split_once('=').filter(|(name, _)| is_name(name));
+            let (path, text) = named.map_or((String::new(), column), |(name, text)| (format!(".{name}"), text));
+            let json = text.starts_with(['{', '[']).then(|| serde_json::from_str(text).ok()).flatten();
+            flatten(&path, json.unwrap_or_else(|| text.into()), &mut leaves);
+            whole.push(masked(column));
+        }
+        let leaves = leaves.iter().map(|(path, text)| (Some(masked(path)), masked(text)));
+        for (path, value) in leaves.chain([(None, String::new())]) {
+            *self.fields.entry(field(path)).or_default().entry(value).or_default() += 1;
+        }
+        *self.rows.entry(collection.into()).or_default().entry(whole.join(" ")).or_default() += 1;
+    }
+
+    pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
+        self.fields.keys()
+    }
+
+    pub(super) fn values(&self, field: &Field) -> &Values {
+        self.fields.get(field).unwrap_or(const { &Values::new() })
+    }
+
+    pub(super) fn count(&self, field: &Field) -> usize {
+        self.values(field).values().sum()
+    }
+
+    /// Returns the fields whose values differ.
+    pub(super) fn differences(&self, other: &Self) -> BTreeSet<Field> {
+        self.fields().chain(other.fields()).filter(|it| self.values(it) != other.values(it)).cloned().collect()
+    }
+
+    /// Returns a row that a collection has more often than in `other`, and how often. A duplicate comes first.
+    pub(super) fn extra_row(&self, collection: &str, other: &Self) -> Option<(&str, usize)> {
+        let theirs = |row: &str| other.rows.get(collection).and_then(|rows| rows.get(row));
+        let extra = self.rows.get(collection)?.iter().filter(|(row, count)| Some(*count) > theirs(row));
+        extra.max_by_key(|(_, count)| *count).map(|(row, count)| (&**row, *count))
+    }
+
+    /// Says how a field differs from the `usual` state, as in "`a.b` has 1 instead of 2".
+    pub(super) fn contrast(&self, field: &Field, usual: &Self) -> String {
+        let [ours, theirs] = [self, usual].map(|state| state.values(field));
+        match (&field.path, [self, usual].map(|state| state.count(field)), [listed(ours, theirs), listed(theirs, ours)])
+        {
+            (None, [ours, theirs], _) if field.source == Source::Calls => {
+                format!("{field} is sent {ours} times instead of {theirs}")
+            }
+            (None, [ours, theirs], _) => {
+                let example = self.extra_row(&field.collection, usual).filter(|_| ours > theirs);
+                let example = example.map(|(row, _)| format!(", such as `{}`", shortened(row, 2 * VALUE_MAX)));
+                let plural = if ours == 1 { "" } else { "s" };
+                format!("{field} has {ours} row{plural} instead of {theirs}{}", example.unwrap_or_default())
+            }
+            (_, _, [Some(ours), Some(theirs)]) => format!("{field} is {ours} instead of {theirs}"),
+            (_, _, [Some(ours), None]) => format!("{field} has the additional value {ours}"),
+            (_, _, [None, theirs]) => format!("{field} lacks the value {}", theirs.unwrap_or_default()),
+        }
+    }
+}
+
+/// Returns the reasons for which some data is unknown. `names` has those of the processes.
+pub(super) fn gaps(dumps: &Dumps, names: &[String]) -> impl Iterator<Item = String> {
+    dumps.iter().filter_map(|(server, dump)| match (&names[*server as usize], dump) {
+        (name, Ok(data)) => Some(format!("`{}` on {name} is too large", data.omitted.as_ref()?)),
+        (name, Err(why)) => Some(format!("on {name}, {why}")),
+    })
+}
+
+/// Returns the values that occur more often in `ours`.
+pub(super) fn surplus<'a>(ours: &'a Values, theirs: &Values) -> impl Iterator<Item = &'a str> {
+    ours.iter().filter(|(value, count)| Some(*count) > theirs.get(*value)).map(|(value, _)| &**value)
+}
+
+fn listed(ours: &Values, theirs: &Values) -> Option<String> {
+    let shown = surplus(ours, theirs).take(SHOWN).map(|value| format!("`{}`", shortened(value, VALUE_MAX)));
+    shown.reduce(|all, next| all + ", " + &next)
+}
+
+/// Collects the paths and the texts of the leaves of a value. The elements of a list share their path.
+fn flatten(path: &str, value: Value, leaves: &mut Vec<(String, String)>) {
+    match value {
+        Value::Object(entries) => {
+            entries.into_iter().for_each(|(key, it)| flatten(&format!("{path}.{key}"), it, leaves))
+        }
+        Value::Array(elements) => elements.into_iter().for_each(|element| flatten(path, element, leaves)),
+        Value::String(text) => leaves.push((path.into(), text)),
+        other => leaves.push((path.into(), other.to_string())),
+    }
+}
+
+/// Replaces the times and the random IDs of a text. Two runs reveal the rest of them, unless a program has seeded its own
+/// generator before.
+fn masked(text: &str) -> String {
+    let (mut kept, mut end) = (String::new(), 0);
+    for word in words(text).filter(|word| is_generated(&text[word.clone()])) {
+        kept.extend([&text[end..word.start], "…"]);
+        end = word.end;
+    }
+    kept + &text[end..]
+}
+
+fn is_generated(word: &str) -> bool {
+    const RANDOM_LEN: usize = 16;
+    let digits = word.bytes().take_while(u8::is_ascii_digit).count();
+    let is_unix_time = [10, 13].contains(&digits) && ("17".."21").contains(&word);
+    let is_time_of_day =
+        word.split(':').nth(1).is_some_and(|minutes| minutes.len() == 2) && word.split(':').count() > 2;
+    is_unix_time || is_time_of_day || word.len() >= RANDOM_LEN && tumult_base::is_value(word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn differences(rows: [&str; 2]) -> Vec<String> {
+        let [ours, usual] = rows.map(|row| {
+            let mut state = State::default();
+            state.add_row(Source::Table, "t", [row]);
+            state
+        });
+        ours.differences(&usual).iter().map(|field| ours.contrast(field, &usual)).collect()
+    }
+
+    #[test]
+    fn times_random_ids_and_the_order_within_json_are_no_differences() {
+        for rows in [
+            ["at=2026-01-01 00:00:59.5+00", "at=2026-01-01 00:01:01+00"],
+            [r#"a={"at":1767225600123,"b":[1,2]}"#, r#"a={"b":[2,1],"at":1767225601456}"#],
+            ["key=3f2a8c1e-0b4d-4e6f-9a7b-1c2d3e4f5a6b", "key=aa2a8c1e-1111-4e6f-9a7b-1c2d3e4f5a00"],
+        ] {
+            assert_eq!(differences(rows), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn difference_names_its_field() {
+        assert_eq!(differences(["n=1000000001", "n=1000000002"]), ["`t.n` is `1000000001` instead of `1000000002`"]);
+        assert_eq!(differences([r#"a={"x":1}"#, r#"a={"x":1,"y":2}"#]), ["`t.a.y` lacks the value `2`"]);
+    }
+}

@@ -1,0 +1,124 @@
+//! The contents of a server, which searches compare between runs.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::process::{ProcessFunction as _, program};
+use crate::sim::{Process, Sim};
+use tumult_runtime::runtime::Factory;
+
+/// The committed contents of a server.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Data {
+    /// The rows of all its tables or keys, in any order.
+    pub rows: Vec<Row>,
+    /// A line for each column, index or other object, if the [`Scope`] asks for them.
+    pub schema: Vec<String>,
+    /// A table or key that was too large to read.
+    pub omitted: Option<String>,
+    /// Whether the server may be a cache, in which a missing key does no harm.
+    pub may_be_cache: bool,
+}
+
+/// A row of a table, or an element of a key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Row {
+    /// The name of the table or the key.
+    pub collection: String,
+    /// Its ordinary columns, each as `name=value`, or its only value.
+    pub values: Vec<String>,
+    /// The columns that the server counts up.
+    pub serials: Vec<String>,
+    /// The columns that refer to such a column.
+    pub references: Vec<String>,
+    /// Whether it can be an item of a queue: it belongs to a table, a list or a stream.
+    pub is_item: bool,
+}
+
+/// The parts of its [`Data`] for which a server is asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Scope {
+    /// Only the rows.
+    Rows,
+    /// Also a row for the first element of each list, which shows a change of its order.
+    WithOrder,
+    /// Also the schema.
+    WithSchema,
+}
+
+impl Row {
+    /// Creates a row of a table from its columns, each as `name=value`.
+    pub fn new(table: &str, values: impl IntoIterator<Item = String>) -> Self {
+        Self { collection: table.into(), values: values.into_iter().collect(), is_item: true, ..Self::default() }
+    }
+
+    /// Returns its columns, without the serial numbers.
+    pub fn data(&self) -> impl Iterator<Item = &String> {
+        self.values.iter().chain(&self.references)
+    }
+}
+
+impl FromIterator<Row> for Data {
+    fn from_iter<I: IntoIterator<Item = Row>>(rows: I) -> Self {
+        Self { rows: rows.into_iter().collect(), ..Self::default() }
+    }
+}
+
+/// The data of each server by its number, or the reason for which it is unknown.
+pub type Dumps = BTreeMap<u32, Result<Data, String>>;
+
+type Reader = Arc<dyn Fn(Scope) -> Result<Data, String> + Send + Sync>;
+
+/// The functions that read the servers of a run.
+#[derive(Clone, Default)]
+pub(crate) struct Readers(BTreeMap<u32, Reader>);
+
+impl Readers {
+    /// The name of the process that calls them.
+    pub(crate) const PROCESS: &str = "tumult-inspector";
+
+    pub(crate) fn servers(&self) -> impl Iterator<Item = u32> {
+        self.0.keys().copied()
+    }
+
+    /// Returns a program that reads the `chosen` servers, and the place of its result; `None` without such a server.
+    pub(crate) fn program(
+        &self,
+        chosen: impl Fn(u32) -> bool,
+        scope: Scope,
+    ) -> Option<(Factory, Rc<RefCell<Option<Dumps>>>)> {
+        let mut readers = self.0.clone();
+        readers.retain(|server, _| chosen(*server));
+        readers.first_key_value()?;
+        let result = Rc::new(RefCell::new(None));
+        let shared = Rc::clone(&result);
+        let read = move || readers.iter().map(|(server, read)| (*server, read(scope))).collect::<Dumps>();
+        Some((program(read).shares_statics().into_factory(move |dumps| _ = shared.replace(Some(dumps))), result))
+    }
+}
+
+impl Sim {
+    /// Tells searches how to read the data of a `server`, so that they can compare it after a race or an interrupted
+    /// start. The presets of `tumult-servers` do this themselves.
+    ///
+    /// `read` runs as an unmodified [`program`] on a machine of its own, so it can use a blocking client.
+    ///
+    /// ```
+    /// use tumult_sim::{Sim, data::Row};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let balance = sim.observe("balance", 0);
+    /// let store = sim.process("store", || async {});
+    /// sim.data_of(store, move |_| Ok([Row::new("accounts", [format!("balance={}", balance.get())])].into_iter().collect()));
+    /// ```
+    pub fn data_of(&mut self, server: Process, read: impl Fn(Scope) -> Result<Data, String> + Send + Sync + 'static) {
+        self.isolate();
+        self.readers_mut().0.insert(server.0, Arc::new(read));
+    }
+}

@@ -1,0 +1,264 @@
+//! [`Director`]: the process that follows the script of a race.
+
+use std::cell::Cell;
+use std::io;
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::{Course, Ending, Hold, Observation, Order, RawRequest, Script, Side, Stage, Work};
+use crate::data::{Dumps, Readers, Scope};
+use crate::process::ProcessFunction as _;
+use crate::requests::Route;
+use tumult_base::{Effect, ProcessId, Time};
+use tumult_kernel::process::{Exit, State};
+use tumult_runtime::net::TcpStream;
+use tumult_runtime::runtime::{Cause, current, with};
+use tumult_runtime::task::spawn_in;
+use tumult_runtime::time::{sleep, timeout};
+
+/// The name of its process.
+const NAME: &str = "tumult-rival";
+/// The interval at which it looks at the two sides.
+const POLL: Duration = Duration::from_millis(2);
+/// The time for the rest of a reply, and for the work that directly follows it.
+const AFTERMATH: Duration = Duration::from_millis(20);
+/// A side is stuck after this time. It allows for the detection of a deadlock, and for several retries.
+const STUCK_AFTER: Duration = Duration::from_secs(15);
+/// A varied run moves the clocks this far, so that even rounded timestamps change.
+const SHIFT: Duration = Duration::from_millis(1_237);
+
+pub(super) struct Director {
+    stage: Rc<Stage>,
+    script: Script,
+    course: Course,
+}
+
+/// A side that is under way.
+enum Pending {
+    /// The index of its request, once that is sent.
+    Request(Rc<Cell<Option<usize>>>),
+    /// A process, and the time at which it counts as started if it never exits.
+    Start(ProcessId, Option<Time>),
+    /// The time at which background work counts as done.
+    Background(Time),
+}
+
+impl Director {
+    /// Holds the exchange that has just been written, and starts the process.
+    pub(super) fn start(stage: Rc<Stage>, script: Script) {
+        stage.set_hold(script.hold(), true);
+        let director = Self { stage: Rc::clone(&stage), script, course: Course::default() };
+        director.hold_client(true);
+        stage.extras.start(NAME, director.run().into_factory(drop));
+    }
+
+    /// Keeps the reply from the client of the held request, which could otherwise end the run.
+    fn hold_client(&self, is_on: bool) {
+        if let Work::Request(_) = self.script.party(Side::Held).work {
+            self.stage.set_hold((self.script.start, Hold::Reply), is_on);
+        }
+    }
+
+    async fn run(mut self) {
+        if self.script.is_observed {
+            self.pause_clients();
+            current().executables.borrow_mut().test.may_fail = true;
+        }
+        match self.script.order.clone() {
+            Order::Overlap(..) => self.overlap().await,
+            Order::Delay(.., duration) => {
+                sleep(duration).await;
+                self.in_series(&[Side::Held]).await;
+            }
+            Order::Serial(sides) => self.in_series(&sides).await,
+            Order::Varied(sides) => {
+                vary();
+                self.in_series(&sides).await;
+            }
+        }
+        self.course.ended_at = now();
+        self.stage.record.borrow_mut().course = Some(self.course.clone());
+        self.stage.record.borrow().twin.inspect(|twin| _ = with(|world| world.end(ProcessId(*twin), Exit::Killed)));
+        if self.script.is_observed {
+            let observation = self.observe().await;
+            self.stage.record.borrow_mut().observation = Some(observation);
+            current().fail(Cause::Undecided { what: "the run has ended with its race".into() }, None);
+        } else {
+            self.hold_client(false);
+            self.stage.end_race();
+        }
+    }
+
+    /// Keeps the clients from timing out while their requests wait. A client may also be a side, or its own server.
+    fn pause_clients(&self) {
+        let is_side = |client: u32| {
+            let mut work = self.script.parties.iter().map(|party| &party.work);
+            work.any(|it| matches!(it, Work::Background(process) | Work::Start { process, .. } if *process == client))
+        };
+        let entrances = &self.stage.staging.borrow().entrances;
+        for Route { sender, .. } in entrances {
+            if !is_side(*sender) && entrances.iter().all(|other| other.receiver != *sender) {
+                with(|world| world.apply(&Effect::Pause(ProcessId(*sender))));
+            }
+        }
+    }
+
+    async fn overlap(&mut self) {
+        let (patience, rival) = (self.patience(Side::Rival), self.begin(Side::Rival));
+        self.course.has_waited = self.wait_for(&rival, patience).await == Ending::Stuck;
+        self.course.overlap = self.script.hold().0 + 1..self.count_exchanges();
+        self.in_series(&[Side::Held]).await;
+        if let Pending::Start(_, Some(_)) = rival {
+            // A server that has waited for a lock makes the rest of its start only now.
+            sleep(patience).await;
+        }
+        self.course.endings[Side::Rival as usize] = self.wait_for(&rival, patience + STUCK_AFTER).await;
+    }
+
+    async fn in_series(&mut self, sides: &[Side]) {
+        for side in sides {
+            let pending = self.begin(*side);
+            self.course.endings[*side as usize] = self.wait_for(&pending, self.patience(*side) + STUCK_AFTER).await;
+        }
+    }
+
+    /// Returns the time that a side needs. A second instance must also get as far as its first call.
+    fn patience(&self, side: Side) -> Duration {
+        let party = self.script.party(side);
+        let (Work::Start { process, .. }, Side::Rival) = (&party.work, side) else { return party.patience };
+        party.patience + self.script.from.saturating_since(with(|world| world.processes.get(ProcessId(*process)).since))
+    }
+
+    fn begin(&self, side: Side) -> Pending {
+        if side == Side::Held {
+            self.stage.set_hold(self.script.hold(), false);
+        }
+        let end = now() + self.patience(side);
+        match (&self.script.party(side).work, side) {
+            (Work::Request(_), Side::Held) => Pending::Request(Rc::new(Some(self.script.start).into())),
+            (Work::Request(request), Side::Rival) => self.send(request),
+            (Work::Start { process, exits }, Side::Held) => {
+                Pending::Start(ProcessId(*process), (!exits).then_some(end))
+            }
+            (Work::Start { process, exits }, Side::Rival) => {
+                let twin = self.stage.extras.start_twin(ProcessId(*process));
+                self.stage.record.borrow_mut().twin = Some(twin.0);
+                Pending::Start(twin, (!exits).then_some(end))
+            }
+            (Work::Background(_), _) => Pending::Background(end),
+        }
+    }
+
+    /// Sends a request on a new connection. One that has stayed within its machine must come from there.
+    fn send(&self, RawRequest { route, bytes }: &RawRequest) -> Pending {
+        let own = with(|world| world.living_actor()).expect("the director is running");
+        let route = Route { sender: if route.sender == route.receiver { route.sender } else { own.0 }, ..*route };
+        let (stage, bytes, index) = (Rc::clone(&self.stage), bytes.clone(), Rc::new(Cell::new(None)));
+        stage.with_log(|log| log.kept.insert(route));
+        let pending = Pending::Request(Rc::clone(&index));
+        // After an error, the request has no reply in the log.
+        let task = async move { drop(exchange(&stage, route, &bytes, &index).await) };
+        spawn_in(current(), ProcessId(route.sender), "copy", None, Box::pin(task));
+        pending
+    }
+
+    async fn wait_for(&self, pending: &Pending, limit: Duration) -> Ending {
+        let deadline = now() + limit;
+        while self.ending(pending) == Ending::Stuck && now() < deadline {
+            sleep(POLL).await;
+        }
+        sleep(AFTERMATH).await;
+        self.ending(pending)
+    }
+
+    /// Returns the ending of a side if nothing more happens.
+    fn ending(&self, pending: &Pending) -> Ending {
+        let by_time = |end: Option<Time>| end.filter(|end| now() >= *end).map_or(Ending::Stuck, |_| Ending::Nothing);
+        match pending {
+            Pending::Request(index) => {
+                let reply = self.stage.with_log(|log| Some(log.exchanges[index.get()?].reply.as_ref()?.bytes.clone()));
+                reply.map_or(Ending::Stuck, Ending::Reply)
+            }
+            Pending::Start(process, end) => exit_of(*process).unwrap_or_else(|| by_time(*end)),
+            Pending::Background(end) => by_time(Some(*end)),
+        }
+    }
+
+    /// Reads the state. All orders do that at the same time if they can, so that periodic work has run equally often.
+    async fn observe(&self) -> Observation {
+        let Script { from, parties: [held, rival], order, settle, probes, .. } = &self.script;
+        let shift = if matches!(order, Order::Varied(_)) { SHIFT } else { Duration::ZERO };
+        sleep((*from + 2 * (held.patience + rival.patience)).saturating_since(now()) + *settle + shift).await;
+        let (exchanges, dumps, mut replies) = (self.count_exchanges(), self.read_servers().await, vec![]);
+        for probe in probes {
+            let Work::Request(request) = &probe.work else { unreachable!("a probe is a request") };
+            replies.push(self.wait_for(&self.send(request), probe.patience).await);
+        }
+        Observation { exchanges, dumps, probes: replies }
+    }
+
+    async fn read_servers(&self) -> Dumps {
+        let extras = &self.stage.extras;
+        let Some((program, result)) = extras.readers.program(|_| true, Scope::Rows) else { return Dumps::new() };
+        extras.start(Readers::PROCESS, program);
+        // The time limit of the run ends this loop.
+        loop {
+            sleep(POLL).await;
+            if let Some(dumps) = result.take() {
+                return dumps;
+            }
+        }
+    }
+
+    fn count_exchanges(&self) -> usize {
+        self.stage.with_log(|log| log.exchanges.len())
+    }
+}
+
+/// Sends a request, notes its `index` in the log, and keeps reading so that the server can send the whole reply.
+async fn exchange(stage: &Rc<Stage>, route: Route, bytes: &[u8], index: &Cell<Option<usize>>) -> io::Result<()> {
+    let mut stream = if route.sender == route.receiver {
+        TcpStream::connect((Ipv4Addr::LOCALHOST, route.port)).await?
+    } else {
+        TcpStream::connect((ProcessId(route.receiver), route.port)).await?
+    };
+    stage.is_sending.set(true);
+    let written = stream.write_all(bytes).await;
+    stage.update();
+    stage.is_sending.set(false);
+    written?;
+    index.set(stage.with_log(|log| log.exchanges.iter().rposition(|it| it.route() == route)));
+    // A server with one thread would wait for a further request on this connection.
+    let mut buffer = [0; 4096];
+    stream.readable().await?;
+    while let Ok(Ok(1..)) = timeout(AFTERMATH, stream.read(&mut buffer)).await {}
+    Ok(())
+}
+
+/// Returns the ending of a process that has ended. A function that returns an error counts as `main` does.
+fn exit_of(process: ProcessId) -> Option<Ending> {
+    let world = current().world.borrow();
+    let process = world.processes.get(process);
+    let State::Ended(exit) = process.state else { return None };
+    Some(Ending::Exit(match exit {
+        Exit::Finished => Some(process.output.as_ref().is_some_and(|watch| watch.has_failed).into()),
+        Exit::Exited(status) => Some(status),
+        _ => None,
+    }))
+}
+
+/// Changes the wall clocks and the random numbers.
+fn vary() {
+    with(|world| {
+        world.replace_keys(1);
+        for process in 0..world.processes.len() as u32 {
+            world.processes.get_mut(ProcessId(process)).clock.step(SHIFT.as_nanos() as i64);
+        }
+    });
+    current().programs.borrow().iter().for_each(|programs| programs.redraw(1));
+}
+
+fn now() -> Time {
+    with(|world| world.now())
+}

@@ -1,0 +1,58 @@
+//! Methods of [`Sim`] that stage a race, and that read the data of servers.
+
+use std::rc::Rc;
+
+use super::{Process, Sim};
+use crate::data::{Dumps, Readers, Scope};
+use crate::races::{Record, Stage};
+use tumult_base::Time;
+use tumult_runtime::task::{Stop, Until, run_until};
+
+impl Sim {
+    pub(crate) const fn readers_mut(&mut self) -> &mut Readers {
+        &mut self.extras.readers
+    }
+
+    /// Keeps a step of the set-up of a machine, if a race may need a second instance.
+    pub(crate) fn remember_set_up(&mut self, process: Process, set_up: impl Fn(Process) + 'static) {
+        if self.config.search.staging.is_some() {
+            self.extras.set_ups.push((process, Rc::new(set_up)));
+        }
+    }
+
+    /// Applies the staging in the settings, at the start of the run and after a snapshot.
+    pub(super) fn set_stage(&self) {
+        let Some(staging) = self.config.search.staging.as_deref() else { return };
+        let stage = self.hooks.stage.get_or_init(|| Stage::new(staging.clone(), &self.hooks, self.extras.clone()));
+        stage.staging.replace(staging.clone());
+    }
+
+    /// Returns `stop`, unless a race has begun that ends the run. The test must not go on before that end.
+    pub(super) fn finish_observation(&self, stop: Stop) -> Stop {
+        if self.hooks.stage.get().is_some_and(|stage| stage.is_observing()) {
+            return run_until(&self.run, Time::ZERO + self.config.time_limit, Until::Limit);
+        }
+        stop
+    }
+
+    /// Returns whether a process is the second instance of a race, whose end only that race judges.
+    pub(super) fn is_twin(&self, process: Process) -> bool {
+        self.hooks.stage.get().is_some_and(|stage| stage.record.borrow().twin == Some(process.0))
+    }
+
+    /// Returns the record of a run that has ended.
+    pub(super) fn take_race_record(&self) -> Record {
+        let record = self.hooks.stage.get().map(|stage| stage.record.take()).unwrap_or_default();
+        let syncs = self.run.world.borrow_mut().disks.syncs.take().filter(|_| record.course.is_none());
+        let readable = self.extras.readers.servers().collect();
+        Record { syncs: syncs.unwrap_or_default(), readable, traits: self.race_traits, ..record }
+    }
+
+    /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.
+    pub(super) fn read_data(&mut self, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
+        let Some((program, result)) = self.extras.readers.program(chosen, scope) else { return Dumps::new() };
+        self.extras.start(Readers::PROCESS, program);
+        self.advance(Until::Condition(&mut || result.borrow().is_some()));
+        result.take().unwrap_or_default()
+    }
+}

@@ -1,0 +1,45 @@
+//! Reads the data that a start has left, so that a search can compare an interrupted start with an undisturbed one.
+
+use serde::{Deserialize, Serialize};
+
+use crate::data::{Dumps, Scope};
+use crate::sim::Sim;
+use tumult_base::Time;
+use tumult_runtime::runtime::Cause;
+
+/// The starts after which the data can be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StartKind {
+    /// The startup. The data is read before the clients begin.
+    Startup,
+    /// The start of a new release. The data is read at the end of the run.
+    Upgrade,
+}
+
+/// The data after a start.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Remains {
+    /// The kind of that start.
+    pub kind: StartKind,
+    /// The time at which the data was read.
+    pub at: Time,
+    /// The data.
+    pub dumps: Dumps,
+}
+
+impl Sim {
+    /// Reads the data after a start that `was_interrupted`. A run that only serves as its reference ends then.
+    pub(super) fn read_remains(&mut self, kind: StartKind, was_interrupted: bool) {
+        let is_reference = self.config.search.ends_after == Some(kind);
+        // A race has references of its own.
+        let is_wanted = is_reference || was_interrupted && self.config.search.staging.is_none();
+        if !is_wanted || self.has_failed() || self.startup.remains.as_ref().is_some_and(|it| it.kind == kind) {
+            return;
+        }
+        let dumps = self.read_data(|_| true, Scope::WithSchema);
+        self.startup.remains = (!dumps.is_empty()).then(|| Remains { kind, at: self.now(), dumps });
+        if is_reference {
+            self.run.fail(Cause::Undecided { what: "the run has ended with its start".into() }, None);
+        }
+    }
+}

@@ -1,0 +1,1 @@
+CREATE TABLE refunds (order_id integer NOT NULL);
