@@ -1,0 +1,1 @@
+exports.up = (pgm) => pgm.createTable("orders", { id: "id" });
