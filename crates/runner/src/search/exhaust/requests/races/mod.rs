@@ -35,7 +35,7 @@ pub(in crate::search) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::sim::SimConfig;
 use units::Origin;
 use workload::Workload;
 
