@@ -3,6 +3,7 @@
 Programs are installed by conda.sh, debian.sh, python.sh and servers.sh in the folder above.
 """
 
+import ctypes
 import os
 import resource
 from pathlib import Path
@@ -13,6 +14,12 @@ TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 
 class Broken(SystemExit):
     """A program could not be installed, built or started. Unless it is caught, the script ends with its message."""
+
+
+def adopt_orphans() -> None:
+    """Snapshots outlive their parents, and the CPU time of an orphan counts only for the process that reaps it."""
+    set_child_subreaper = 36
+    ctypes.CDLL(None).prctl(set_child_subreaper, 1, 0, 0, 0)
 
 
 def cpu_seconds_of_children() -> float:
