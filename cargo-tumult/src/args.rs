@@ -187,7 +187,7 @@ pub(crate) struct Run {
     /// [default: as declared].
     #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests", "races"])]
     pub(crate) search: Option<String>,
-    /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    /// Restrict a request or race search to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART")]
     pub(crate) focus: Vec<String>,
     /// Disk model, which decides what survives a power loss [default: as declared, or ext4 for experiment files and

@@ -207,7 +207,7 @@ pub(super) struct Search {
     /// looks for outcomes that no serial order gives.
     #[arg(long = "search", value_name = "KIND", value_parser = ["requests", "races"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
-    /// Restrict a request search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    /// Restrict a request or race search to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART", requires = "kind")]
     focus: Vec<String>,
     /// Fail if a test fails with any fault of that search.

@@ -88,7 +88,8 @@ fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
     // The test itself has not failed after this retry.
     on_error(r#"[ $($CLI incr n) = 1 ] || perl -e "syscall(216)"; $CLI incr n; $CLI incr n"#)
         .has(1, &["1 inconclusive"]);
-    on_error("while :; do :; done").has(1, &["inconclusive", "could not be checked", "TUMULT_WATCHDOG"]);
+    // A loop that changes nothing counts as a wait, which a fast machine gets through before the watchdog fires.
+    on_error("while :; do n=$((n + 1)); done").has(1, &["inconclusive", "could not be checked", "TUMULT_WATCHDOG"]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::process::{ProcessFunction as _, program};
 use crate::sim::{Process, Sim};
+use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::Factory;
 
 /// The committed contents of a server.
@@ -117,7 +118,12 @@ impl Sim {
     /// let store = sim.process("store", || async {});
     /// sim.data_of(store, move |_| Ok([Row::new("accounts", [format!("balance={}", balance.get())])].into_iter().collect()));
     /// ```
+    ///
+    /// # Panics
+    /// Panics if this build cannot run unmodified programs.
+    #[track_caller]
     pub fn data_of(&mut self, server: Process, read: impl Fn(Scope) -> Result<Data, String> + Send + Sync + 'static) {
+        crate::linux::check().or_panic();
         self.isolate();
         self.readers_mut().0.insert(server.0, Arc::new(read));
     }

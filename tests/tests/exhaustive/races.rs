@@ -1,9 +1,10 @@
-//! Races in a model of a service that keeps a counter in a store. The protocols are unknown, and no data is read.
+//! Races in a model of a service that keeps a counter in a store. The protocol of the store is unknown.
 
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use tumult_sim::data::Row;
 use tumult_sim::fault::{Condition, Rival};
 use tumult_sim::net::{TcpConfig, TcpListener, TcpStream};
 use tumult_sim::search::{Found, Search};
@@ -139,6 +140,7 @@ fn race_without_its_rival_or_without_a_search_changes_nothing() {
 #[tumult_sim::failure_mode(id = "FM_950", symptom = "LOST_UPDATE", search = "races")]
 fn lost_increment(x: &mut tumult_sim::Experiment<'_>) {
     let variant = if x.guarded() { Variant::Atomic } else { Variant::Racy };
-    declare(x, variant, &["POST", "GET"]);
+    let ([counter, _], store) = (declare(x, variant, &["POST"]), x.process_named("store"));
+    x.data_of(store, move |_| Ok([Row::new("counter", [format!("n={}", counter.get())])].into_iter().collect()));
     x.run();
 }

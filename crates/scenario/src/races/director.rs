@@ -40,8 +40,8 @@ enum Pending {
     Request(Rc<Cell<Option<usize>>>),
     /// A process, and the time at which it counts as started if it never exits.
     Start(ProcessId, Option<Time>),
-    /// The time at which background work counts as done.
-    Background(Time),
+    /// A worker, and the time at which its work counts as done.
+    Background(ProcessId, Time),
 }
 
 impl Director {
@@ -67,9 +67,10 @@ impl Director {
         }
         match self.script.order.clone() {
             Order::Overlap(..) => self.overlap().await,
-            Order::Delay(.., duration) => {
+            Order::Delay(.., duration, end) => {
                 sleep(duration).await;
                 self.in_series(&[Side::Held]).await;
+                sleep(end.saturating_since(now())).await;
             }
             Order::Serial(sides) => self.in_series(&sides).await,
             Order::Varied(sides) => {
@@ -105,9 +106,10 @@ impl Director {
     }
 
     async fn overlap(&mut self) {
-        let (patience, rival) = (self.patience(Side::Rival), self.begin(Side::Rival));
+        let (since, patience, rival) = (now(), self.patience(Side::Rival), self.begin(Side::Rival));
         self.course.has_waited = self.wait_for(&rival, patience).await == Ending::Stuck;
         self.course.overlap = self.script.hold().0 + 1..self.count_exchanges();
+        self.course.held_for = now() - since;
         self.in_series(&[Side::Held]).await;
         if let Pending::Start(_, Some(_)) = rival {
             // A server that has waited for a lock makes the rest of its start only now.
@@ -146,7 +148,7 @@ impl Director {
                 self.stage.record.borrow_mut().twin = Some(twin.0);
                 Pending::Start(twin, (!exits).then_some(end))
             }
-            (Work::Background(_), _) => Pending::Background(end),
+            (Work::Background(process), _) => Pending::Background(ProcessId(*process), end),
         }
     }
 
@@ -180,9 +182,18 @@ impl Director {
                 let reply = self.stage.with_log(|log| Some(log.exchanges[index.get()?].reply.as_ref()?.bytes.clone()));
                 reply.map_or(Ending::Stuck, Ending::Reply)
             }
-            Pending::Start(process, end) => exit_of(*process).unwrap_or_else(|| by_time(*end)),
-            Pending::Background(end) => by_time(Some(*end)),
+            Pending::Start(process, end) => {
+                exit_of(*process).unwrap_or_else(|| by_time(end.filter(|_| !self.lags_behind(*process))))
+            }
+            Pending::Background(process, end) => exit_of(*process).unwrap_or_else(|| by_time(Some(*end))),
         }
+    }
+
+    /// Returns whether an instance listens on no port yet, although the other one does.
+    fn lags_behind(&self, instance: ProcessId) -> bool {
+        let Work::Start { process: original, .. } = self.script.party(Side::Held).work else { return false };
+        let listens = |process| with(|world| world.net.tcp.common.ports.listening(ProcessId(process)).next().is_some());
+        !listens(instance.0) && self.stage.record.borrow().twin.into_iter().chain([original]).any(listens)
     }
 
     /// Reads the state. All orders do that at the same time if they can, so that periodic work has run equally often.

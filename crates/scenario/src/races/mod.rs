@@ -11,6 +11,7 @@ mod stage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +85,8 @@ pub struct Course {
     pub endings: [Ending; 2],
     /// The indexes of the exchanges that began while a call was held.
     pub overlap: Range<usize>,
+    /// The duration of that hold.
+    pub held_for: Duration,
     /// Whether the rival could not end before the held call was released.
     pub has_waited: bool,
     /// The time at which both had ended.

@@ -69,7 +69,7 @@ pub enum Work {
 /// A request that can be sent again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RawRequest {
-    /// Its way.
+    /// Its sender and its destination.
     pub route: Route,
     /// Its bytes.
     pub bytes: Vec<u8>,
@@ -80,8 +80,8 @@ pub struct RawRequest {
 pub enum Order {
     /// The rival runs while the exchange with this index is held.
     Overlap(usize, Hold),
-    /// That exchange is held for this time, without a rival.
-    Delay(usize, Hold, Duration),
+    /// That exchange is held for this duration without a rival, and the client gets its reply at this time.
+    Delay(usize, Hold, Duration, Time),
     /// Only these sides run, one after the other.
     Serial(Vec<Side>),
     /// The same, with other clocks and other random numbers.
@@ -121,7 +121,7 @@ impl Script {
     /// Returns the index of the exchange at which the run departs from the undisturbed one, and its held part.
     pub const fn hold(&self) -> (usize, Hold) {
         match self.order {
-            Order::Overlap(call, hold) | Order::Delay(call, hold, _) => (call, hold),
+            Order::Overlap(call, hold) | Order::Delay(call, hold, ..) => (call, hold),
             Order::Serial(_) | Order::Varied(_) => (self.start, Hold::Request),
         }
     }

@@ -65,7 +65,7 @@ pub struct Reply {
     pub bytes: Vec<u8>,
 }
 
-/// The way of a request.
+/// The sender and the destination of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Route {
     /// The number of the process that opens the connection.

@@ -33,7 +33,7 @@ impl SimConfig {
 }
 
 impl Sim {
-    /// Restricts a request search to a part of the system. Further calls add to it, and `TUMULT_FOCUS` replaces it.
+    /// Restricts a request or race search to a part of the system. Further calls add to it, and `TUMULT_FOCUS` replaces it.
     ///
     /// `part` is the name of a process, for the requests that it sends or receives; `"startup"`; or the
     /// [words](crate::fault::Condition::request) of a request, such as `"POST /orders"`. Words also select the calls that the

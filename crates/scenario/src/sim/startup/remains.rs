@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::data::{Dumps, Scope};
 use crate::sim::Sim;
 use tumult_base::Time;
+use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::Cause;
 
 /// The starts after which the data can be read.
@@ -37,6 +38,9 @@ impl Sim {
             return;
         }
         let dumps = self.read_data(|_| true, Scope::WithSchema);
+        if dumps.is_empty() {
+            self.run.with_ledger(|ledger| ledger.meet(Obligation::Omissions, "the data after an interrupted start", 1));
+        }
         self.startup.remains = (!dumps.is_empty()).then(|| Remains { kind, at: self.now(), dumps });
         if is_reference {
             self.run.fail(Cause::Undecided { what: "the run has ended with its start".into() }, None);

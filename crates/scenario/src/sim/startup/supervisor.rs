@@ -13,7 +13,7 @@ use crate::process::Readiness;
 use crate::sim::{PlannedFaultInternals as _, Process, RunHooks, Sim};
 use tumult_base::{Effect, Time};
 use tumult_kernel::process::{Exit, Release, RestartPolicy, State};
-use tumult_runtime::runtime::incidents::Death;
+use tumult_runtime::runtime::incidents::{Death, Manner};
 use tumult_runtime::runtime::{Cause, Run, current};
 use tumult_runtime::task::Until;
 
@@ -62,9 +62,9 @@ impl Supervisor {
         self.has_fault
     }
 
-    /// Returns whether a crash was a failed attempt to start, which the supervisor judges itself.
+    /// Returns whether a crash was a failed attempt to start, which the supervisor judges itself. A segfault is a bug anyway.
     pub(in crate::sim) fn has_handled(&self, death: &Death) -> bool {
-        self.handled.contains(&(death.process, death.since))
+        death.manner != Manner::Trap && self.handled.contains(&(death.process, death.since))
     }
 
     /// Begins its work if a fault that has just hit a request interrupts a start.

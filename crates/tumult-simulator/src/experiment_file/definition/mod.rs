@@ -83,7 +83,7 @@ pub(super) struct Definition {
     pub(super) outer_test: Option<&'static str>,
     /// The search to run instead of seeds.
     pub(super) search: Option<Search>,
-    /// Restricts a request search to these machines, to `startup`, or to the requests with these words.
+    /// Restricts a request or race search to these machines, to `startup`, or to the requests with these words.
     #[serde(default)]
     pub(super) focus: Names,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
@@ -167,11 +167,13 @@ impl Definition {
         self.checks_data() || !self.hypotheses.is_empty()
     }
 
-    /// Returns whether it has races, or is about interrupted starts. Both bring their own checks.
+    /// Returns whether it is only about races or interrupted starts. Both bring their own checks.
     pub(super) fn has_built_in_checks(&self) -> bool {
         let mut faults = self.faults.iter().filter_map(|line| parse_fault(line).ok());
         self.search.is_some_and(|search| search == Search::Races || self.clients().next().is_none())
-            || faults.any(|fault| fault.what.kind() == FaultKind::Race || fault.is_of_startup())
+            || self.random_faults.is_none()
+                && !self.faults.is_empty()
+                && faults.all(|fault| fault.what.kind() == FaultKind::Race || fault.is_of_startup())
     }
 
     /// Returns whether the file is an experiment. With `consistency` or `test`, and no key that needs phases, it runs as a test.

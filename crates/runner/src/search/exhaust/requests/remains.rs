@@ -47,12 +47,12 @@ impl Restarts {
         let usual = self.reference(runner, &config);
         let gap = gaps(&remains.dumps, &run.process_names).next();
         if let Some(why) = gap.or_else(|| usual.is_none().then(|| "the undisturbed start has failed".into())) {
-            let text = || format!("the data after an interrupted start was not compared: {why}");
-            return run.ledger.miss(Obligation::Comparison, &why, &text);
+            let text = || format!("some data after an interrupted start was not compared: {why}");
+            run.ledger.miss(Obligation::Comparison, &why, &text);
         }
+        let Some(usual) = usual.filter(|_| remains.dumps.values().all(Result::is_ok)) else { return };
         run.ledger.meet(Obligation::Check, CHECK.0, 1);
-        let Some((is_reliable, what)) = usual.and_then(|usual| self.difference((runner, &config), &ours, &usual))
-        else {
+        let Some((is_reliable, what)) = self.difference((runner, &config), &ours, &usual) else {
             return;
         };
         let what = format!("after an interrupted start, {what}");
@@ -81,7 +81,7 @@ impl Restarts {
             objects.retain(|object| !common.iter().any(|other| fixed_words(object).eq(fixed_words(other))));
             fields.clear();
         }
-        fields.retain(|field| !field.is_id());
+        fields.retain(|field| !ours.state.is_renumbered(field, &usual.state));
         // Anything that varies between runs, or that each start changes, is no evidence.
         let varied = SimConfig { seed: Seed(!config.seed.0), epoch_ns: config.epoch_ns + SHIFT_NS, ..config.clone() };
         let repeated = usual
@@ -118,7 +118,12 @@ impl Contents {
     fn of(remains: &Remains) -> Self {
         let mut contents = Self::default();
         for data in remains.dumps.values().flatten() {
-            contents.schema.extend(data.schema.iter().cloned());
+            // Several databases can have the same object.
+            for object in &data.schema {
+                let mut names =
+                    std::iter::once(object.clone()).chain((2..u32::MAX).map(|n| format!("{object} (#{n})")));
+                contents.schema.extend(names.find(|name| !contents.schema.contains(name)));
+            }
             contents.state.add_data(data);
         }
         contents

@@ -7,7 +7,8 @@ use std::fmt;
 
 use serde_json::Value;
 
-use tumult_base::{shortened, words};
+use crate::secrets::masked;
+use tumult_base::{is_value, shortened, words};
 use tumult_scenario::data::{Data, Dumps};
 
 /// Number of values that a description lists, and the maximum number of characters of each.
@@ -39,22 +40,16 @@ pub(super) enum Source {
     Replies,
 }
 
-/// How often each value occurs.
+/// The number of occurrences of each value.
 pub(super) type Values = BTreeMap<String, usize>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct State {
     fields: BTreeMap<Field, Values>,
+    /// The collection and the path of each column that refers to a serial number.
+    references: BTreeSet<(String, String)>,
     /// The whole rows of each collection, for reports.
     rows: BTreeMap<String, Values>,
-}
-
-impl Field {
-    /// Returns whether it probably holds a serial number, which has gaps after a rollback.
-    pub(super) fn is_id(&self) -> bool {
-        let name = self.path.as_deref().and_then(|path| path.rsplit(['.', '_']).next());
-        name.is_some_and(|name| name.eq_ignore_ascii_case("id") || name.ends_with("Id"))
-    }
 }
 
 impl fmt::Display for Field {
@@ -78,7 +73,9 @@ impl State {
                 (true, true) => Source::Queue,
                 (true, false) => Source::Key,
             };
-            self.add_row(source, &masked(&row.collection), row.data().map(String::as_str));
+            self.add_row(source, &without_generated(&row.collection), row.data().map(String::as_str));
+            let names = row.references.iter().filter_map(|column| column.split_once('='));
+            self.references.extend(names.map(|(name, _)| (row.collection.clone(), format!(".{name}"))));
         }
     }
 
@@ -92,9 +89,9 @@ impl State {
             let (path, text) = named.map_or((String::new(), column), |(name, text)| (format!(".{name}"), text));
             let json = text.starts_with(['{', '[']).then(|| serde_json::from_str(text).ok()).flatten();
             flatten(&path, json.unwrap_or_else(|| text.into()), &mut leaves);
-            whole.push(masked(column));
+            whole.push(without_generated(column));
         }
-        let leaves = leaves.iter().map(|(path, text)| (Some(masked(path)), masked(text)));
+        let leaves = leaves.iter().map(|(path, text)| (Some(without_generated(path)), without_generated(text)));
         for (path, value) in leaves.chain([(None, String::new())]) {
             *self.fields.entry(field(path)).or_default().entry(value).or_default() += 1;
         }
@@ -116,6 +113,17 @@ impl State {
     /// Returns the fields whose values differ.
     pub(super) fn differences(&self, other: &Self) -> BTreeSet<Field> {
         self.fields().chain(other.fields()).filter(|it| self.values(it) != other.values(it)).cloned().collect()
+    }
+
+    /// Returns whether a field may differ only by its serial numbers, which have gaps after a rollback.
+    pub(super) fn is_renumbered(&self, field: &Field, other: &Self) -> bool {
+        let path = field.path.clone().unwrap_or_default();
+        let is_named = path.rsplit(['.', '_']).next() == Some("id") || path.ends_with("Id") || path.ends_with("ID");
+        let [ours, theirs] = [self, other].map(|state| {
+            let values = state.values(field);
+            (state.count(field), values.len(), values.get("NULL").or_else(|| values.get("null")))
+        });
+        ours == theirs && (is_named || self.references.contains(&(field.collection.clone(), path)))
     }
 
     /// Returns a row that a collection has more often than in `other`, and how often. A duplicate comes first.
@@ -178,8 +186,9 @@ fn flatten(path: &str, value: Value, leaves: &mut Vec<(String, String)>) {
 
 /// Replaces the times and the random IDs of a text. Two runs reveal the rest of them, unless a program has seeded its own
 /// generator before.
-fn masked(text: &str) -> String {
-    let (mut kept, mut end) = (String::new(), 0);
+fn without_generated(text: &str) -> String {
+    // The rest of a secret would no longer be recognized as one.
+    let (text, mut kept, mut end) = (&*masked(text), String::new(), 0);
     for word in words(text).filter(|word| is_generated(&text[word.clone()])) {
         kept.extend([&text[end..word.start], "…"]);
         end = word.end;
@@ -193,19 +202,22 @@ fn is_generated(word: &str) -> bool {
     let is_unix_time = [10, 13].contains(&digits) && ("17".."21").contains(&word);
     let is_time_of_day =
         word.split(':').nth(1).is_some_and(|minutes| minutes.len() == 2) && word.split(':').count() > 2;
-    is_unix_time || is_time_of_day || word.len() >= RANDOM_LEN && tumult_base::is_value(word)
+    let is_decimal = word.contains('.') && word.parse::<f64>().is_ok();
+    is_unix_time || is_time_of_day || word.len() >= RANDOM_LEN && is_value(word) && !is_decimal
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn state(row: &str) -> State {
+        let mut state = State::default();
+        state.add_row(Source::Table, "t", [row]);
+        state
+    }
+
     fn differences(rows: [&str; 2]) -> Vec<String> {
-        let [ours, usual] = rows.map(|row| {
-            let mut state = State::default();
-            state.add_row(Source::Table, "t", [row]);
-            state
-        });
+        let [ours, usual] = rows.map(state);
         ours.differences(&usual).iter().map(|field| ours.contrast(field, &usual)).collect()
     }
 
@@ -221,7 +233,18 @@ mod tests {
     }
 
     #[test]
+    fn other_id_may_be_a_gap_but_a_missing_one_is_not() {
+        let is_renumbered = |rows: [&str; 2]| {
+            let [ours, usual] = rows.map(state);
+            ours.differences(&usual).iter().all(|field| ours.is_renumbered(field, &usual))
+        };
+        let cases = [["org_id=2", "org_id=1"], ["org_id=NULL", "org_id=1"], ["paid=2", "paid=1"]];
+        assert_eq!(cases.map(is_renumbered), [true, false, false]);
+    }
+
+    #[test]
     fn difference_names_its_field() {
+        assert_eq!(differences(["n=70.000000000000000000", "n=80.000000000000000000"]).len(), 1);
         assert_eq!(differences(["n=1000000001", "n=1000000002"]), ["`t.n` is `1000000001` instead of `1000000002`"]);
         assert_eq!(differences([r#"a={"x":1}"#, r#"a={"x":1,"y":2}"#]), ["`t.a.y` lacks the value `2`"]);
     }

@@ -41,7 +41,11 @@ pub(super) fn find(race: &Outcome, script: &Script, reference: Reference<'_>) ->
     let serial = both(&|n| Order::Serial(ORDERS[n].into()))?;
     // A request that is cleanly refused counts as absent. An exit code does not tell a refusal from a crash.
     let accepted = SIDES.into_iter().filter(|side| race.statuses()[*side as usize] == Status::Success);
-    let is_refused = race.count(Status::Refusal) > 0 && race.count(Status::Error) == 0 && !script.is_of_start();
+    let is_clean = |side: Side| match race.statuses()[side as usize] {
+        Status::Refusal => matches!(script.party(side).work, Work::Request(_)),
+        status => status == Status::Success,
+    };
+    let is_refused = race.count(Status::Refusal) > 0 && SIDES.into_iter().all(is_clean);
     let mut allowed: Vec<_> = serial.iter().filter(|it| it.statuses() == race.statuses()).cloned().collect();
     let is_among = |all: &[Arc<Outcome>]| all.iter().any(|other| race.state.differences(&other.state).is_empty());
     if is_refused && !is_among(&allowed) {
@@ -86,7 +90,7 @@ impl Judgement<'_> {
     }
 
     fn is_alike(&self, one: &State, other: &State, sources: &[Source]) -> bool {
-        self.differences(one, other).all(|field| !sources.contains(&field.source) || field.is_id())
+        self.differences(one, other).all(|field| !sources.contains(&field.source) || one.is_renumbered(&field, other))
     }
 
     /// Returns the fields whose values none of these outcomes has.
@@ -105,10 +109,12 @@ impl Judgement<'_> {
     }
 
     fn new_error(&self) -> Option<Anomaly> {
-        let (_, result) = self.race.results.iter().find(|(status, _)| *status == Status::Error)?;
+        let ((_, result), failed) =
+            self.race.results.iter().zip(&self.script.parties).find(|(it, _)| it.0 == Status::Error)?;
         let is_new = self.serial.iter().all(|other| other.count(Status::Error) < self.race.count(Status::Error));
         // A wait for background work can exceed a timeout, and no run can tell that from the effect of that work.
-        let is_reliable = !matches!(self.script.party(Side::Rival).work, Work::Background(_));
+        let is_reliable =
+            !matches!((&failed.work, &self.script.party(Side::Rival).work), (Work::Request(_), Work::Background(_)));
         is_new.then(|| Anomaly { check: is_reliable.then_some(NEW_ERROR), what: format!("one {result}") })
     }
 
@@ -133,7 +139,9 @@ impl Judgement<'_> {
         let has_reader = self.script.parties.iter().any(|party| party.only_reads);
         let is_evidence = |field: &Field| {
             let is_stored = field.source == Source::Table || field.source == Source::Key && !self.uses_tables();
-            is_stored && !field.is_id() && !self.is_invented(&self.race.state, alone, field)
+            is_stored
+                && !self.race.state.is_renumbered(field, alone[0])
+                && !self.is_invented(&self.race.state, alone, field)
         };
         let field = self.unlike_all(&self.serial).find(is_evidence).filter(|_| is_exclusive && !has_reader)?;
         let contrast = self.race.state.contrast(&field, &self.serial[0].state);
@@ -164,8 +172,9 @@ impl Judgement<'_> {
             let [held, rival] = alone.map(|state| state.values(field));
             let counts = match field.source {
                 Source::Table => self.serial.iter().all(|other| other.state.values(field) != ours.values(field)),
+                Source::Key if self.race.counters.contains(&field.collection) => false,
                 Source::Key => field.path.is_some() && !self.may_be_evicted(field, ours, &usual[0].state),
-                Source::Probe => !field.is_id(),
+                Source::Probe => !ours.is_renumbered(field, &usual[0].state),
                 Source::Queue | Source::Calls | Source::Replies => false,
             };
             counts && [held, rival].contains(&ours.values(field)) && !self.is_invented(&usual[0].state, alone, field)
@@ -213,7 +222,7 @@ impl Judgement<'_> {
             let is_cached =
                 |it: &Field| self.may_be_evicted(it, ours, &other.state) || self.may_be_evicted(it, &other.state, ours);
             self.differences(ours, &other.state)
-                .filter(|it| !(it.is_id() || self.uses_tables() && is_cached(it)))
+                .filter(|it| !(ours.is_renumbered(it, &other.state) || self.uses_tables() && is_cached(it)))
                 .collect()
         };
         match self.allowed.iter().map(|other| (notable(other), other)).min_by_key(|(fields, _)| fields.len()) {

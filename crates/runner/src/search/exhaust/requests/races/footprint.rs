@@ -16,8 +16,8 @@ pub(super) struct Footprint {
     /// These include the written names, and all other words of statements.
     touched: BTreeSet<Name>,
     pub(super) written: BTreeSet<Name>,
-    /// The servers to which it writes with SQL.
-    pub(super) databases: BTreeSet<u32>,
+    /// Whether it writes with SQL.
+    pub(super) changes_tables: bool,
 }
 
 impl Footprint {
@@ -44,7 +44,7 @@ impl Footprint {
             let words = parts[0].split(|c: char| !c.is_alphanumeric() && c != '_');
             self.touched.extend(words.map(str::to_lowercase).map(on_server));
             self.written.extend(targets.iter().cloned().map(on_server));
-            self.databases.extend((!targets.is_empty()).then_some(call.receiver));
+            self.changes_tables |= !targets.is_empty();
         } else if call.is_http || *verb == Verb::Procedure {
             // Any two endpoints of another service can share data.
             self.touched.insert((call.receiver, None));
@@ -59,7 +59,7 @@ impl Footprint {
     pub(super) fn extend(&mut self, other: &Self) {
         self.touched.extend(other.touched.iter().cloned());
         self.written.extend(other.written.iter().cloned());
-        self.databases.extend(&other.databases);
+        self.changes_tables |= other.changes_tables;
     }
 
     /// Returns whether one writes something that the other touches.

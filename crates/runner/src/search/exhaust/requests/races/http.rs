@@ -14,6 +14,12 @@ pub(super) fn is_idempotent(request: &[u8]) -> bool {
     is_safe(request) || request.starts_with(b"PUT /") || request.starts_with(b"DELETE /")
 }
 
+/// Returns a request whose reply will not be compressed.
+pub(super) fn uncompressed(request: &[u8]) -> Vec<u8> {
+    let lines = request.split_inclusive(|byte| *byte == b'\n');
+    lines.filter(|line| !line.to_ascii_lowercase().starts_with(b"accept-encoding:")).flatten().copied().collect()
+}
+
 /// Describes a request, without its headers.
 pub(super) fn words(request: &Exchange) -> String {
     const SHOWN: usize = 80;

@@ -135,7 +135,7 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
     races
 }
 
-/// Describes the requests that the search cannot hold, and the databases that it cannot read.
+/// Describes the requests that the search cannot hold, and the stores that it cannot read.
 fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
     let (run, mut gaps) = (workload.run, BTreeSet::new());
     for kind in workload.kinds.iter().filter(|kind| !kind.footprint.written.is_empty()) {
@@ -145,8 +145,13 @@ fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
             let request = http::words(workload.exchange(unit.start));
             gaps.insert(format!("`{request}` was not raced, because it never ran alone; send fewer requests"));
         }
-        for server in kind.footprint.databases.difference(&run.listing.races.readable) {
-            let fix = "use a server preset (in Rust with the feature `workloads`), or `Sim::data_of`";
+        let calls = workload.held(kind).into_iter().flat_map(|unit| &unit.calls).map(|call| workload.exchange(*call));
+        let stores = calls.filter(|call| !call.is_http).map(|call| call.receiver);
+        let written: BTreeSet<u32> =
+            stores.filter(|store| kind.footprint.written.iter().any(|it| it.0 == *store)).collect();
+        for server in written.difference(&run.listing.races.readable) {
+            let fix =
+                "that needs a preset of PostgreSQL, MariaDB or Redis (in Rust with `workloads`), or `Sim::data_of`";
             gaps.insert(format!("the data of {} was not compared; {fix}", run.process_names[*server as usize]));
         }
     }

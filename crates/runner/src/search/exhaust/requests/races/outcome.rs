@@ -20,6 +20,8 @@ pub(super) struct Outcome {
     pub(super) state: State,
     /// The possibly random words that a service has sent before it had received them.
     pub(super) inventions: BTreeSet<String>,
+    /// The keys that were changed only by atomic increments, which cannot be lost.
+    pub(super) counters: BTreeSet<String>,
     /// The reasons for which some data is unknown.
     pub(super) gaps: Vec<String>,
 }
@@ -56,7 +58,13 @@ impl Outcome {
         for operation in outbound.filter(|operation| operation.verb == Verb::Other) {
             state.add_row(Source::Calls, &operation.kind, []);
         }
-        Some(Self { results: results(run, script)?, state, inventions: inventions(traffic), gaps })
+        Some(Self {
+            results: results(run, script)?,
+            state,
+            inventions: inventions(traffic),
+            counters: counters(traffic),
+            gaps,
+        })
     }
 
     pub(super) fn statuses(&self) -> [Status; 2] {
@@ -79,9 +87,9 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Status, Str
             (status_of(reply), format!("gets `{}`", shortened(&text, SHOWN)))
         }
         (Ending::Exit(Some(0)), _) => (Status::Success, "exits with 0".into()),
-        (Ending::Exit(Some(code)), Work::Start { process, .. }) => {
-            let process = if side == Side::Held { Some(*process) } else { record.twin };
-            let mut replies = later.iter().filter(|it| Some(it.sender) == process).flat_map(Exchange::reply_parts);
+        (Ending::Exit(Some(code)), Work::Start { process, .. } | Work::Background(process)) => {
+            let process = record.twin.filter(|_| side == Side::Rival).unwrap_or(*process);
+            let mut replies = later.iter().filter(|it| it.sender == process).flat_map(Exchange::reply_parts);
             match replies.rfind(|reply| reply.meaning == Meaning::Error) {
                 Some(error) => (Status::Error, format!("exits with {code} after `{}`", shortened(&error.text, SHOWN))),
                 None => (Status::Refusal, format!("exits with {code}")),
@@ -100,6 +108,15 @@ fn status_of(reply: &[u8]) -> Status {
         Some(500..) => Status::Error,
         _ => Status::Success,
     }
+}
+
+fn counters(traffic: &[Exchange]) -> BTreeSet<String> {
+    let is_increment = |kind: &str| ["INCR", "DECR", "HINCR", "ZINCR"].iter().any(|name| kind.starts_with(name));
+    let [incremented, others] = [true, false].map(|wanted| {
+        let chosen = traffic.iter().flat_map(Exchange::operations).filter(|it| is_increment(&it.kind) == wanted);
+        chosen.flat_map(|operation| operation.targets.clone()).collect::<BTreeSet<_>>()
+    });
+    &incremented - &others
 }
 
 /// A shorter word can occur in a request by chance, and one in lower case is probably a constant.

@@ -87,8 +87,9 @@ impl Referee<'_> {
     /// Returns the order with the same hold, but without its rival.
     fn delay(&self, run: &RunOutcome) -> Option<Order> {
         let ((call, hold), rival) = (self.script.hold(), self.script.party(Side::Rival));
-        let duration = run.listing.races.course.as_ref().map_or(rival.patience, |it| it.ended_at - self.script.from);
-        (!matches!(rival.work, Work::Background(_))).then_some(Order::Delay(call, hold, duration))
+        let course = run.listing.races.course.as_ref();
+        let (duration, end) = course.map_or((rival.patience, run.ended_at), |it| (it.held_for, it.ended_at));
+        (!matches!(rival.work, Work::Background(_))).then_some(Order::Delay(call, hold, duration, end))
     }
 
     /// Removes the failures that are not due to the overlap. The test expects neither a further request nor a refusal.
@@ -108,7 +109,7 @@ impl Referee<'_> {
         run.violations.retain(|it| new.contains(&Failure::from(it).signature()));
         run.executables.test.failure.take_if(|failure| !new.contains(&failure.location));
         if new.is_empty() {
-            let omission = format!("the test's own checks after {pair}, which also fail without an overlap");
+            let omission = format!("the test's own checks after {pair}, which expect no rival");
             run.ledger.meet(Obligation::Omissions, &omission, 1);
         }
         if run.failure.take_if(|failure| !new.contains(&failure.signature())).is_some() {
@@ -149,7 +150,9 @@ impl Referee<'_> {
     }
 
     fn reference(&self, order: Order, is_observed: bool) -> Reference {
-        let (mut config, is_serial) = (self.config.clone(), matches!(order, Order::Serial(_)));
+        // A second instance may wait on purpose, as a standby.
+        let (mut config, must_end) =
+            (self.config.clone(), matches!(order, Order::Serial(_)) && !self.script.is_of_start());
         let script = Script { order, is_observed, ..self.script.clone() };
         config.search.staging.as_mut().expect("the script is from there").script = Ok(script);
         let make = || {
@@ -157,7 +160,7 @@ impl Referee<'_> {
             let is_stuck = run.listing.races.course.as_ref().is_some_and(|it| it.endings.contains(&Ending::Stuck));
             let stuck = || Err("one of them does not end even without an overlap".into());
             Reference {
-                outcome: if is_serial && is_stuck { stuck() } else { self.outcome_of(&run) },
+                outcome: if must_end && is_stuck { stuck() } else { self.outcome_of(&run) },
                 failures: failures(&run),
             }
         };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::super::distinct::describe;
 use super::footprint::{Footprint, touches_data};
+use super::http;
 use super::units::{Origin, Unit};
 use super::workload::Workload;
 use tumult_scenario::fault::Rival;
@@ -71,7 +72,7 @@ impl Workload<'_> {
         let (work, words) = match unit.origin {
             Origin::Request | Origin::CrowdedRequest => {
                 let request = RawRequest { route: first.route(), bytes: first.bytes.clone() };
-                (Work::Request(request), format!("`{}`", super::http::words(first)))
+                (Work::Request(request), format!("`{}`", http::words(first)))
             }
             Origin::Background => {
                 let call = unit.calls.iter().map(|call| self.exchange(*call)).find(|call| touches_data(call));
@@ -102,6 +103,11 @@ impl Workload<'_> {
         let mut sent = BTreeSet::new();
         let own = self.kind_of(held).only_reads.then_some(held);
         let all = own.into_iter().chain(readers.filter_map(|kind| self.partner(held, kind)));
-        all.filter(|it| sent.insert(&self.exchange(it.start).bytes)).take(PROBES_MAX).map(|it| self.party(it)).collect()
+        let probe = |unit: &Unit| {
+            let request = self.exchange(unit.start);
+            let work = Work::Request(RawRequest { route: request.route(), bytes: http::uncompressed(&request.bytes) });
+            Party { work, ..self.party(unit) }
+        };
+        all.filter(|it| sent.insert(&self.exchange(it.start).bytes)).take(PROBES_MAX).map(probe).collect()
     }
 }

@@ -49,7 +49,7 @@ impl<'a> Workload<'a> {
             let calls: BTreeSet<String> = calls.map(kind_of_call).collect();
             let owner = (!is_request).then_some((unit.origin, unit.process));
             let kind = kinds.entry((owner, request.clone(), calls, footprint.written.clone())).or_default();
-            kind.only_reads = http::is_safe(&all[unit.start].bytes) && footprint.databases.is_empty();
+            kind.only_reads = http::is_safe(&all[unit.start].bytes) && !footprint.changes_tables;
             kind.request = request;
             kind.footprint.extend(&footprint);
             kind.units.push(index);
