@@ -83,6 +83,7 @@
 //! | [`net`], [`disk`] | sockets, mailboxes, RPC, packet rules; files that lose unsynced data at a power loss |
 //! | [`fault`] | faults, fault plans, and profiles from which faults are generated |
 //! | [`invariant`](mod@invariant) | conditions that must hold over observed state; code sites that must be reached |
+//! | [`data`] | the contents of servers, which searches compare |
 //! | `history` | recorded operations of clients, and checks of their consistency (feature `check`) |
 //! | [`experiments`], [`journal`] | experiments in six phases, and the evidence that they record |
 //! | [`failure_modes`] | failure modes: one scenario, three tests |

@@ -110,9 +110,9 @@ fn power_loss_follows_an_acknowledged_write() {
     assert_needs(r#"on reply "store" by app #1 power-loss db for 1s"#, |sim, has_bug| {
         let is_stored = sim.observe("is stored", false);
         sim.process("db", async move || {
-            assert!(!is_stored.get() || disk::read("/data").await.is_ok_and(|it| it == [7; 65_536]));
+            assert!(!is_stored.get() || disk::read("/data").await.is_ok_and(|it| it == vec![7; 65_536]));
             serve(async |_| {
-                disk::write("/data", [7; 65_536]).await.unwrap();
+                disk::write("/data", vec![7; 65_536]).await.unwrap();
                 if !has_bug {
                     disk::File::open("/data").await.unwrap().sync_all().await.unwrap();
                     disk::sync_dir("/").await.unwrap();

@@ -46,9 +46,9 @@ enum Pending {
 
 impl Director {
     /// Holds the exchange that has just been written, and starts the process.
-    pub(super) fn start(stage: Rc<Stage>, script: Script) {
+    pub(super) fn start(stage: &Rc<Stage>, script: Script) {
         stage.set_hold(script.hold(), true);
-        let director = Self { stage: Rc::clone(&stage), script, course: Course::default() };
+        let director = Self { stage: Rc::clone(stage), script, course: Course::default() };
         director.hold_client(true);
         stage.extras.start(NAME, director.run().into_factory(drop));
     }
@@ -234,7 +234,7 @@ async fn exchange(stage: &Rc<Stage>, route: Route, bytes: &[u8], index: &Cell<Op
     } else {
         TcpStream::connect((ProcessId(route.receiver), route.port)).await?
     };
-    stage.is_sending.set(true);
+    stage.is_sending.set(route.sender == route.receiver);
     let written = stream.write_all(bytes).await;
     stage.update();
     stage.is_sending.set(false);

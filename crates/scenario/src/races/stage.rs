@@ -30,7 +30,7 @@ pub(crate) struct Stage {
     waiting: RefCell<VecDeque<usize>>,
     /// Whether the director is at work, so that no request gets a turn.
     is_racing: Cell<bool>,
-    /// Whether the director is writing a request, which needs no turn.
+    /// Whether the director is writing a request on the route of a client, although it needs no turn.
     pub(super) is_sending: Cell<bool>,
 }
 
@@ -133,7 +133,7 @@ impl Stage {
         let script = self.staging.borrow().script.as_ref().ok().filter(|script| script.hold().0 == index).cloned();
         if let Some(script) = script {
             self.is_racing.set(true);
-            Director::start(Rc::clone(self), script);
+            Director::start(self, script);
         }
     }
 }

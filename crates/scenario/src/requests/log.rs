@@ -156,7 +156,8 @@ impl Log {
         let decoded = connection.decoder.add([&write.bytes, &[]], false).map(|[messages, _]| messages);
         let mut new = connection.begun.take().unwrap_or_else(|| Exchange::begun_by(write));
         new.len += write.bytes.len();
-        if self.kept.contains(&new.route()) {
+        let is_kept = self.kept.contains(&new.route());
+        if is_kept {
             new.bytes.extend(&write.bytes);
         }
         connection.is_http |= new.is_http;
@@ -164,7 +165,8 @@ impl Log {
         let latest = previous.map(|index| &mut self.exchanges[index]);
         // Bytes that stay without a description count as binary data, as after an upgrade to another protocol.
         let is_binary = write.at > new.sent + BURST || latest.as_ref().is_some_and(|it| it.request.is_empty());
-        if decoded.as_ref().is_some_and(Vec::is_empty) && !is_binary {
+        // A race copies an upload whole, however long it takes.
+        if decoded.as_ref().is_some_and(Vec::is_empty) && (!is_binary || is_kept && new.is_http) {
             connection.begun = Some(new);
             return None;
         }

@@ -6,7 +6,7 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::Servers;
 use tumult_sim::process::{self, Command};
-use tumult_sim::{Cause, Fault, Process, Sim, Time};
+use tumult_sim::{Cause, Fault, Process, Sim, SimConfig, Time};
 
 use super::check::parse_fault;
 use super::definition::{Definition, Machine};
@@ -69,7 +69,8 @@ pub(super) fn connect(sim: &mut Sim, definition: &Definition) {
     let Some(date) = definition.start_date else { return };
     for process in sim.processes() {
         let mut world = sim.inner().world.borrow_mut();
-        let ahead_ns = date.0.0 - world.config().epoch_ns;
+        // A reference run can have a later epoch, which must move this date too.
+        let ahead_ns = date.0.0 - SimConfig::default().epoch_ns;
         world.processes.get_mut(process).clock.step(ahead_ns);
     }
 }

@@ -79,6 +79,17 @@ def register(db: Database, name: str) -> None:
     db(f"INSERT INTO users VALUES ('{name}')")
 
 
+def redeem(db: Database, code: str) -> None:
+    if db(f"SELECT code FROM accounts{LOCK}") == [code]:
+        raise Refusal
+    db(f"UPDATE accounts SET code = '{code}'")
+
+
+def welcome(db: Database, name: str) -> None:
+    ensure(db, name)
+    deposit(db, name)
+
+
 def ensure(db: Database, name: str) -> None:
     db(f"INSERT INTO users SELECT '{name}' WHERE NOT EXISTS (SELECT FROM users WHERE name = '{name}')")
 
@@ -132,6 +143,10 @@ def handle(name: str, argument: str = "") -> tuple[int, str]:
         return 200, result or ""
     except (Refusal, Conflict) as error:
         db("ROLLBACK")
+        if "audit" in OPTIONS:
+            db("INSERT INTO jobs VALUES ('conflict')")
+        if "polite" in OPTIONS:
+            return 200, '{"error": "no"}'
         if isinstance(error, Conflict) and "retry" in OPTIONS:
             return handle(name, argument)
         return 500 if isinstance(error, Conflict) and "careless" in OPTIONS else 409, ""

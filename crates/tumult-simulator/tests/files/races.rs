@@ -83,6 +83,28 @@ fn generated_values_and_repeatable_effects_are_no_findings() {
 }
 
 #[test]
+fn refusal_can_have_the_status_200() {
+    assert_search("redeem/{n}", "polite", "DOUBLE_SUCCESS");
+    assert_search("redeem/{n}", "polite lock", "");
+    assert_search("deposit", "polite serializable", "");
+}
+
+#[test]
+fn log_of_a_conflict_is_only_listed() {
+    for options in ["serializable audit", "serializable audit retry"] {
+        let ran = search(&file("deposit", options));
+        assert!(ran.code == 0 && ran.report.contains("`jobs` has 1 row instead of 0"), "{}", ran.report);
+    }
+}
+
+#[test]
+fn allowed_finding_hides_no_other_one_of_its_race() {
+    let allowing = |list: &str| search(&format!("allow = [{list}]\n{}", file("welcome/{n}", "")));
+    allowing("'violations: users'").assert_finding("LOST_UPDATE", "accounts.balance");
+    allowing("'violations: users', 'violations: balance'").assert_finding("", "");
+}
+
+#[test]
 fn cache_that_is_cleared_before_the_commit_goes_stale() {
     assert_search("rename/{n} show", "", "STALE_CACHE");
     let after_commit = search(&file("rename/{n} show", "autocommit"));

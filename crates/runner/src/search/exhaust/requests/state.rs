@@ -167,16 +167,24 @@ pub(super) fn surplus<'a>(ours: &'a Values, theirs: &Values) -> impl Iterator<It
     ours.iter().filter(|(value, count)| Some(*count) > theirs.get(*value)).map(|(value, _)| &**value)
 }
 
+/// Lists the values that only `ours` has. A long one is shown from the place at which it differs.
 fn listed(ours: &Values, theirs: &Values) -> Option<String> {
-    let shown = surplus(ours, theirs).take(SHOWN).map(|value| format!("`{}`", shortened(value, VALUE_MAX)));
-    shown.reduce(|all, next| all + ", " + &next)
+    let other = surplus(theirs, ours).next().unwrap_or_default();
+    let show = |value: &str| {
+        let common = value.chars().zip(other.chars()).take_while(|(one, other)| one == other).count();
+        let skipped = common.saturating_sub(VALUE_MAX / 2);
+        let rest: String = (skipped > 0).then_some('…').into_iter().chain(value.chars().skip(skipped)).collect();
+        let is_duplicate = ours[value] == 2 && theirs.values().all(|count| *count == 1);
+        format!("`{}`{}", shortened(&rest, VALUE_MAX), if is_duplicate { " twice" } else { "" })
+    };
+    surplus(ours, theirs).take(SHOWN).map(show).reduce(|all, next| all + ", " + &next)
 }
 
 /// Collects the paths and the texts of the leaves of a value. The elements of a list share their path.
 fn flatten(path: &str, value: Value, leaves: &mut Vec<(String, String)>) {
     match value {
         Value::Object(entries) => {
-            entries.into_iter().for_each(|(key, it)| flatten(&format!("{path}.{key}"), it, leaves))
+            entries.into_iter().for_each(|(key, it)| flatten(&format!("{path}.{key}"), it, leaves));
         }
         Value::Array(elements) => elements.into_iter().for_each(|element| flatten(path, element, leaves)),
         Value::String(text) => leaves.push((path.into(), text)),
@@ -196,14 +204,20 @@ fn without_generated(text: &str) -> String {
     kept + &text[end..]
 }
 
+/// Returns whether a word is a long ID, or a time with a fraction of a second. A round time may be data.
 fn is_generated(word: &str) -> bool {
     const RANDOM_LEN: usize = 16;
-    let digits = word.bytes().take_while(u8::is_ascii_digit).count();
-    let is_unix_time = [10, 13].contains(&digits) && ("17".."21").contains(&word);
-    let is_time_of_day =
-        word.split(':').nth(1).is_some_and(|minutes| minutes.len() == 2) && word.split(':').count() > 2;
-    let is_decimal = word.contains('.') && word.parse::<f64>().is_ok();
-    is_unix_time || is_time_of_day || word.len() >= RANDOM_LEN && is_value(word) && !is_decimal
+    const UNIX_DIGITS: usize = 10;
+    let has_fraction = |rest: &str| rest.bytes().take_while(u8::is_ascii_digit).any(|digit| digit != b'0');
+    let (whole, fraction) = word.split_once('.').unwrap_or((word, ""));
+    let is_number = whole.bytes().all(|byte| byte.is_ascii_digit());
+    if is_number && [UNIX_DIGITS, UNIX_DIGITS + 3].contains(&whole.len()) && ("17".."21").contains(&whole) {
+        has_fraction(&whole[UNIX_DIGITS..]) || has_fraction(fraction)
+    } else if whole.matches(':').count() >= 2 && !whole.contains(|c: char| c.is_ascii_lowercase()) {
+        has_fraction(fraction)
+    } else {
+        word.len() >= RANDOM_LEN && is_value(word) && (!is_number || fraction.is_empty())
+    }
 }
 
 #[cfg(test)]
@@ -224,7 +238,7 @@ mod tests {
     #[test]
     fn times_random_ids_and_the_order_within_json_are_no_differences() {
         for rows in [
-            ["at=2026-01-01 00:00:59.5+00", "at=2026-01-01 00:01:01+00"],
+            ["at=2026-01-01 00:00:59.5+00", "at=2026-01-01 00:01:01.25+00"],
             [r#"a={"at":1767225600123,"b":[1,2]}"#, r#"a={"b":[2,1],"at":1767225601456}"#],
             ["key=3f2a8c1e-0b4d-4e6f-9a7b-1c2d3e4f5a6b", "key=aa2a8c1e-1111-4e6f-9a7b-1c2d3e4f5a00"],
         ] {
@@ -244,7 +258,13 @@ mod tests {
 
     #[test]
     fn difference_names_its_field() {
-        assert_eq!(differences(["n=70.000000000000000000", "n=80.000000000000000000"]).len(), 1);
+        for rows in [
+            ["n=70.000000000000000000", "n=80.000000000000000000"],
+            ["n=1770000000", "n=1780000000"],
+            ["at=2020-01-01T10:00:00.000Z", "at=2020-01-01T10:30:00.000Z"],
+        ] {
+            assert_eq!(differences(rows).len(), 1, "{rows:?}");
+        }
         assert_eq!(differences(["n=1000000001", "n=1000000002"]), ["`t.n` is `1000000001` instead of `1000000002`"]);
         assert_eq!(differences([r#"a={"x":1}"#, r#"a={"x":1,"y":2}"#]), ["`t.a.y` lacks the value `2`"]);
     }

@@ -9,9 +9,9 @@ pub(super) fn is_safe(request: &[u8]) -> bool {
     request.starts_with(b"GET /") || request.starts_with(b"HEAD /")
 }
 
-/// Returns whether a request can be repeated by definition.
+/// Returns whether a request is a write that can be repeated by definition.
 pub(super) fn is_idempotent(request: &[u8]) -> bool {
-    is_safe(request) || request.starts_with(b"PUT /") || request.starts_with(b"DELETE /")
+    request.starts_with(b"PUT /") || request.starts_with(b"DELETE /")
 }
 
 /// Returns a request whose reply will not be compressed.
@@ -30,6 +30,13 @@ pub(super) fn words(request: &Exchange) -> String {
 /// Returns the status of a reply; `None` in another protocol.
 pub(super) fn status(reply: &[u8]) -> Option<u16> {
     str::from_utf8(reply.strip_prefix(b"HTTP/1.")?.get(2..5)?).ok()?.parse().ok()
+}
+
+/// Returns the target of a redirect; empty for any other reply.
+pub(super) fn redirect(reply: &[u8]) -> &str {
+    let text = str::from_utf8(reply).ok().filter(|_| matches!(status(reply), Some(300..400))).unwrap_or_default();
+    let mut headers = text.lines().filter_map(|line| line.split_once(':'));
+    headers.find(|(name, _)| name.eq_ignore_ascii_case("location")).map_or("", |(_, target)| target.trim())
 }
 
 /// Returns the body of a reply, or the whole reply of another protocol. Binary data counts as empty.

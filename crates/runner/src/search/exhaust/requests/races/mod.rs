@@ -2,12 +2,13 @@
 //!
 //! - The `workload` of an undisturbed run consists of `units`, whose `footprint`s decide the pairs. `scripts` has the
 //!   instructions for each race, and `staging` finds them again for a fault that a test or a token names.
-//! - The `referee` compares the `outcome` of a race with those of the serial orders, and `anomaly` classifies the
-//!   difference. `lines` describes the race.
+//! - The `referee` compares the `outcome` of a race with those of the serial orders. `anomaly` chooses these runs,
+//!   and `judgement` classifies the differences. `lines` describes the race.
 
 mod anomaly;
 mod footprint;
 mod http;
+mod judgement;
 mod lines;
 mod outcome;
 mod referee;
@@ -35,12 +36,13 @@ pub(in crate::search) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
+use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::SimConfig;
 use units::Origin;
 use workload::Workload;
 
 const NO_PAIRS: &str = "the search has no races: while a fault can occur, no request, job or start writes to a database or \
-                        to another service over TCP; add a workload that does, lengthen DURING, or use another search";
+                        to another service over TCP; add a workload that does, lengthen DURING, or widen the focus";
 
 /// One case of the search.
 struct Race {
@@ -165,7 +167,7 @@ fn take_turns(runner: &Runner<'_>, config: &SimConfig) -> (SimConfig, Vec<String
     let survey = run_plainly(runner, &config);
     let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
     let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));
-    config.search.staging = Some(Staging::without_race(usable.into_iter().map(|request| request.route()).collect()));
+    config.search.staging = Some(Staging::without_race(usable.into_iter().map(Exchange::route).collect()));
     let gap =
         |it| format!("requests like `{}` were not copied; send them as HTTP/1.1, without TLS", describe(&survey, it));
     let others = others.into_iter().filter(|request| !survey.listing.races.readable.contains(&request.receiver));

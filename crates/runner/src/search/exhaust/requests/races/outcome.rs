@@ -1,22 +1,27 @@
 //! [`Outcome`]: the results of both sides of a race, and the state that they leave.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::super::state::{Source, State, gaps};
 use super::http;
 use tumult_base::message::{Meaning, Verb};
-use tumult_base::{shortened, words};
+use tumult_base::{fixed_words, shortened, words};
 use tumult_scenario::races::{Ending, Script, Side, Work};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
 
 /// Maximum number of characters of a reply in a report.
 const SHOWN: usize = 100;
+/// The beginnings of the words with which a redirect or a reply with status 200 declines a request.
+const REFUSALS: [&str; 6] = ["error", "fail", "invalid", "expired", "conflict", "reject"];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcome {
     /// The result of each side, and its description.
     pub(super) results: [(Status, String); 2],
+    /// The words of each reply, in lower case and without its values.
+    wordings: [BTreeSet<String>; 2],
     pub(super) state: State,
     /// The possibly random words that a service has sent before it had received them.
     pub(super) inventions: BTreeSet<String>,
@@ -43,7 +48,8 @@ impl Outcome {
         let traffic = &run.listing.exchanges[script.start..observation.exchanges];
         let (mut state, gaps) = (State::default(), gaps(&observation.dumps, &run.process_names).collect());
         observation.dumps.values().flatten().for_each(|data| state.add_data(data));
-        let own = run.listing.races.course.as_ref()?.endings.iter().map(|it| (Source::Replies, "", it));
+        let endings = &run.listing.races.course.as_ref()?.endings;
+        let own = endings.iter().map(|it| (Source::Replies, "", it));
         let later = script.probes.iter().zip(&observation.probes).map(|(probe, it)| (Source::Probe, &*probe.words, it));
         for (source, name, ending) in own.chain(later) {
             // The words of a refusal depend on the place at which a conflict is noticed.
@@ -51,7 +57,8 @@ impl Outcome {
                 && (source == Source::Probe || status_of(reply) == Status::Success)
             {
                 let status = format!("status={}", http::status(reply).unwrap_or_default());
-                state.add_row(source, name, [&*status, &http::body(reply)]);
+                let target: Vec<&str> = fixed_words(http::redirect(reply)).collect();
+                state.add_row(source, name, [&*status, &http::body(reply), &target.join(" ")]);
             }
         }
         let outbound = traffic.iter().filter(|it| it.is_http && it.bytes.is_empty()).flat_map(Exchange::operations);
@@ -60,6 +67,7 @@ impl Outcome {
         }
         Some(Self {
             results: results(run, script)?,
+            wordings: endings.each_ref().map(wording),
             state,
             inventions: inventions(traffic),
             counters: counters(traffic),
@@ -67,8 +75,36 @@ impl Outcome {
         })
     }
 
+    /// Returns the outcome with its two sides exchanged.
+    pub(super) fn mirrored(&self) -> Self {
+        let mut mirror = self.clone();
+        mirror.results.reverse();
+        mirror.wordings.reverse();
+        mirror
+    }
+
     pub(super) fn statuses(&self) -> [Status; 2] {
         self.results.each_ref().map(|(status, _)| *status)
+    }
+
+    /// Returns whether a side has not succeeded, by its status or by a word that it lacks when it runs `first`.
+    pub(super) fn is_refused(&self, side: Side, first: &Self) -> bool {
+        let mut new = self.wordings[side as usize].difference(&first.wordings[side as usize]);
+        self.statuses()[side as usize] != Status::Success
+            || new.any(|it| REFUSALS.iter().any(|word| it.starts_with(word)))
+    }
+
+    /// Returns whether a side is refused by its status, or gets a reply in words that neither `serial` order has.
+    pub(super) fn may_be_refused(&self, side: Side, serial: &[Arc<Self>; 2]) -> bool {
+        let [one, other] = serial.each_ref().map(|outcome| &outcome.wordings[side as usize]);
+        match self.statuses()[side as usize] {
+            // If the two orders differ, the words may be random.
+            Status::Success => {
+                one == other && !self.wordings[side as usize].is_subset(one)
+                    || self.is_refused(side, &serial[side as usize])
+            }
+            status => status == Status::Refusal,
+        }
     }
 
     pub(super) fn count(&self, status: Status) -> usize {
@@ -83,7 +119,10 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Status, Str
     Some([Side::Held, Side::Rival].map(|side| match (&endings[side as usize], &script.party(side).work) {
         (Ending::Reply(reply), _) => {
             let status = http::status(reply).map(|code| code.to_string()).unwrap_or_default();
-            let text = format!("{status} {}", http::body(reply)).split_whitespace().collect::<Vec<_>>().join(" ");
+            let text = format!("{status} {} {}", http::redirect(reply), http::body(reply))
+                .split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" ");
             (status_of(reply), format!("gets `{}`", shortened(&text, SHOWN)))
         }
         (Ending::Exit(Some(0)), _) => (Status::Success, "exits with 0".into()),
@@ -102,6 +141,11 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Status, Str
     }))
 }
 
+fn wording(ending: &Ending) -> BTreeSet<String> {
+    let Ending::Reply(reply) = ending else { return BTreeSet::new() };
+    fixed_words(&http::body(reply)).chain(fixed_words(http::redirect(reply))).map(str::to_lowercase).collect()
+}
+
 fn status_of(reply: &[u8]) -> Status {
     match http::status(reply) {
         Some(400..500 | 503) => Status::Refusal,
@@ -114,7 +158,10 @@ fn counters(traffic: &[Exchange]) -> BTreeSet<String> {
     let is_increment = |kind: &str| ["INCR", "DECR", "HINCR", "ZINCR"].iter().any(|name| kind.starts_with(name));
     let [incremented, others] = [true, false].map(|wanted| {
         let chosen = traffic.iter().flat_map(Exchange::operations).filter(|it| is_increment(&it.kind) == wanted);
-        chosen.flat_map(|operation| operation.targets.clone()).collect::<BTreeSet<_>>()
+        chosen
+            .filter(|it| !it.kind.contains("EXPIRE"))
+            .flat_map(|operation| operation.targets.clone())
+            .collect::<BTreeSet<_>>()
     });
     &incremented - &others
 }

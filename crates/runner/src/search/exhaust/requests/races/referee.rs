@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::super::comparison::{FAILED_TEST, record_finding};
 use super::super::references::{References, run_plainly, unrecorded};
-use super::anomaly::{self, Anomaly, NEW_ERROR, ORDERS};
+use super::super::state::Source;
+use super::anomaly::{self, Anomaly, ORDERS};
 use super::is_race;
 use super::lines::{describe_pair, explain};
 use super::outcome::{Outcome, Status, results};
@@ -44,9 +45,8 @@ impl Referee<'_> {
             (run.failure, run.violations, run.executables.test.failure) = (None, vec![], None);
         }
         self.excuse_own_failures(run, &pair);
-        match outcome.and_then(|outcome| self.anomaly(run, &outcome)) {
-            Ok(Some(anomaly)) => record_anomaly(run, &pair, anomaly),
-            Ok(None) => {}
+        match outcome.and_then(|outcome| self.anomalies(run, &outcome)) {
+            Ok(all) => all.into_iter().for_each(|anomaly| record_anomaly(run, &pair, anomaly)),
             Err(why) => run.ledger.miss(Obligation::Search, &pair, &|| format!("{pair} could not be checked: {why}")),
         }
         if let Some(TestFailure { message: what, location: site, .. }) = run.executables.test.failure.take() {
@@ -67,21 +67,22 @@ impl Referee<'_> {
         }
     }
 
-    fn anomaly(&self, run: &mut RunOutcome, outcome: &Outcome) -> Result<Option<Anomaly>, String> {
+    fn anomalies(&self, run: &mut RunOutcome, outcome: &Outcome) -> Result<Vec<Anomaly>, String> {
         for gap in &outcome.gaps {
             run.ledger.miss(Obligation::Comparison, gap, &|| format!("the data after a race was not compared: {gap}"));
         }
         run.ledger.meet(Obligation::Check, "the serial orders", 1);
-        let found = anomaly::find(outcome, self.script, &|order| self.observed(order))?;
-        // The hold alone may have exceeded a timeout.
-        if let Some(delay) = self.delay(run).filter(|_| found.as_ref().is_some_and(|it| it.check == Some(NEW_ERROR)))
-            && self.observed(delay)?.count(Status::Error) > 0
-        {
-            return Ok(None);
+        let found = anomaly::find(outcome, (self.script, self.delay(run)), &|order| self.observed(order))?;
+        for field in found.noise.iter().filter(|field| matches!(field.source, Source::Table | Source::Key)) {
+            run.ledger.meet(Obligation::Omissions, &format!("the varying values of {field}"), 1);
         }
         let has_failed =
             self.config.search.must_pass && self.script.is_of_start() && outcome.count(Status::Success) < 2;
-        Ok(found.map(|it| Anomaly { check: it.check.or(has_failed.then_some(FAILED_TEST)), ..it }))
+        Ok(found
+            .anomalies
+            .into_iter()
+            .map(|it| Anomaly { check: it.check.or(has_failed.then_some(FAILED_TEST)), ..it })
+            .collect())
     }
 
     /// Returns the order with the same hold, but without its rival.
@@ -141,9 +142,7 @@ impl Referee<'_> {
                 if self.script.is_symmetric() && sides.starts_with(&[Side::Rival]) =>
             {
                 *sides = ORDERS[0][..sides.len()].into();
-                let mut outcome = Outcome::clone(&*self.observed(order)?);
-                outcome.results.reverse();
-                Ok(outcome.into())
+                Ok(self.observed(order)?.mirrored().into())
             }
             _ => self.reference(order, true).outcome,
         }
