@@ -1,6 +1,6 @@
 //! Describes the course of a failing run from its recording, without further runs.
 
-use super::exhaust::describe_disturbances;
+use super::exhaust::{HALF_STARTED, describe_disturbances};
 use crate::report::{Details, How, RunView, Traffic};
 use tumult_base::VariedChoices as _;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
@@ -41,14 +41,15 @@ pub(super) fn describe_causes(
     if fails_in_set_up(recorded) {
         hints.push("the test failed during setup, before anything was simulated".to_owned());
     }
-    let has_staged_race = !best.listing.races.explanation.is_empty();
-    let traffic = if cause.is_empty() && !has_staged_race { Traffic::of(best) } else { None };
+    // No single event leads to a difference from another run.
+    let is_of_comparison = !best.listing.races.explanation.is_empty() || failure.invariant() == Some(HALF_STARTED.0);
+    let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();
     cause.extend(describe_disturbances(best));
     // These two say all that the single events would, without the work of the servers.
     let how = if cause.is_empty() || story.lines.is_empty() { how } else { vec![] };
-    let (how, last) = if has_staged_race { Default::default() } else { (how, last) };
+    let (how, last) = if is_of_comparison { Default::default() } else { (how, last) };
     let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
     Details {
         cause,

@@ -216,6 +216,10 @@ impl Pipeline<'_, '_> {
         }
         self.roll_back();
         self.x.heal_faults();
+        // The pauses between the attempts of a new release are tumult's own, so its recovery counts from their end.
+        while self.x.is_interrupted() && self.sample_until(self.x.now() + Duration::from_secs(1)) {
+            self.times.end = self.x.now() + self.x.declared.baseline;
+        }
         self.times.end = self.times.end.max(self.x.now());
         self.sample_until(self.times.end);
         self.check_hypotheses(ProbeMode::After);

@@ -79,6 +79,12 @@ def register(db: Database, name: str) -> None:
     db(f"INSERT INTO users VALUES ('{name}')")
 
 
+def book(db: Database, event: str) -> None:
+    if len(db(f"SELECT name FROM users WHERE name = '{event}'")) >= 3:
+        raise Refusal
+    db(f"INSERT INTO users VALUES ('{event}')")
+
+
 def redeem(db: Database, code: str) -> None:
     if db(f"SELECT code FROM accounts{LOCK}") == [code]:
         raise Refusal

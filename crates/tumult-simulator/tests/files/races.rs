@@ -83,6 +83,14 @@ fn generated_values_and_repeatable_effects_are_no_findings() {
 }
 
 #[test]
+fn request_for_the_last_seat_is_raced() {
+    for (options, finding) in [("", "DOUBLE_SUCCESS"), ("serializable", "")] {
+        let text = file(&["book/{n}"; 4].join(" "), options);
+        search(&changed(&text, "'POST' }]", "'POST', status = 409 }]")).assert_finding(finding, "with copy");
+    }
+}
+
+#[test]
 fn refusal_can_have_the_status_200() {
     assert_search("redeem/{n}", "polite", "DOUBLE_SUCCESS");
     assert_search("redeem/{n}", "polite lock", "");

@@ -1,11 +1,11 @@
 //! The schema and the data after an interrupted migration, in files without a check of their own.
 
-use crate::{Ran, run};
+use crate::{Ran, changed, run};
 
-/// Searches a migration that runs these `steps`, unless an earlier run has made the mark.
-fn search(name: &str, steps: &str) -> Ran {
+/// Returns a migration that runs these `steps`, unless an earlier run has made the mark.
+fn file(steps: &str) -> String {
     let steps = steps.replace("MARK", "INSERT INTO marks VALUES (now(), random())");
-    let text = format!(
+    format!(
         r#"title = 'start'
         search = 'requests'
         phases = {{ baseline = '100ms', during = '100ms' }}
@@ -15,7 +15,10 @@ fn search(name: &str, steps: &str) -> Ran {
         one_off = true
         command = ['sh', '-c', 'printf "%s\n" "$@" | psql -h db -U postgres -v ON_ERROR_STOP=1', 'sh',
             'INSERT INTO starts VALUES (1); SELECT count(*) = 0 AS due FROM marks \gset', '\if :due', '{steps};', '\endif']"#
-    );
+    )
+}
+
+fn search(name: &str, text: &str) -> Ran {
     run(name, text, &[("TUMULT_FAIL_FAST", "1"), ("TUMULT_CHECK", "off")])
 }
 
@@ -24,17 +27,32 @@ const SCHEMA: &str = "CREATE TABLE marks (at timestamptz, salt real); CREATE TAB
 
 #[test]
 fn step_that_is_marked_too_early_leaves_another_schema() {
-    search("early-mark.toml", "MARK; CREATE INDEX ON prices (cents)").assert_finding("HALF_STARTED", "lacks `INDEX");
+    search("early-mark.toml", &file("MARK; CREATE INDEX ON prices (cents)"))
+        .assert_finding("HALF_STARTED", "lacks `INDEX");
 }
 
 #[test]
 fn step_that_is_marked_too_late_changes_the_data_twice() {
-    let ran = search("late-mark.toml", "UPDATE prices SET cents = 100 * cents; MARK");
+    let ran = search("late-mark.toml", &file("UPDATE prices SET cents = 100 * cents; MARK"));
     ran.assert_finding("`prices.cents` is `50000` instead of `500`", "during startup");
 }
 
 #[test]
 fn transaction_passes_despite_random_values_and_a_log_of_starts() {
-    let ran = search("atomic-mark.toml", "BEGIN; UPDATE prices SET cents = 100 * cents; MARK; COMMIT");
+    let ran = search("atomic-mark.toml", &file("BEGIN; UPDATE prices SET cents = 100 * cents; MARK; COMMIT"));
     assert!(ran.code == 0 && !ran.report.contains("warning"), "{}", ran.report);
+}
+
+#[test]
+fn new_release_must_leave_the_usual_schema_and_has_its_data_listed() {
+    let upgrade = |steps: &str| {
+        let text = changed(&file(steps), "command = [", "command = 'true'\nupgrade = [");
+        let text = changed(&text, "during = '100ms' }", "during = '1s' }\nfaults = ['at 0s upgrade migrate']");
+        search("upgrade-mark.toml", &text)
+    };
+    upgrade("MARK; CREATE INDEX ON prices (cents)").assert_finding("HALF_STARTED", "lacks `INDEX");
+    let listed = upgrade("UPDATE prices SET cents = 100 * cents; MARK");
+    assert!(listed.code == 0 && listed.report.contains("`50000` instead of `500`"), "{}", listed.report);
+    let sound = upgrade("BEGIN; CREATE INDEX ON prices (cents); UPDATE prices SET cents = 100 * cents; MARK; COMMIT");
+    assert!(sound.code == 0 && !sound.report.contains("unusual-outcomes"), "{}", sound.report);
 }

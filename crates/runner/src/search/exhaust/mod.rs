@@ -42,7 +42,7 @@ use progress::Progress;
 pub use requests::{
     CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
 };
-pub(super) use requests::{Comparison, Races, Restarts, describe_disturbances};
+pub(super) use requests::{Comparison, HALF_STARTED, Races, Restarts, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;

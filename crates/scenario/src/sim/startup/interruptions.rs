@@ -64,7 +64,7 @@ impl Sim {
     }
 
     /// Returns whether one of these faults has occurred.
-    pub(super) fn is_interrupted(&self) -> bool {
+    pub(crate) fn is_interrupted(&self) -> bool {
         self.hooks.supervisor.borrow().has_fault()
     }
 

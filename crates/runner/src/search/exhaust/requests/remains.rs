@@ -16,7 +16,8 @@ use tumult_scenario::fault::{ConditionInternals as _, Plan, PlannedFault, What, 
 use tumult_scenario::sim::{Remains, RunOutcome, SimConfig, StartKind};
 
 /// The ID and the title of the check.
-const CHECK: (&str, &str) = ("HALF_STARTED", "an interrupted start must leave the usual schema and data");
+pub(in crate::search) const HALF_STARTED: (&str, &str) =
+    ("HALF_STARTED", "an interrupted start must leave the usual schema and data");
 /// A second reference begins this much later, so that its timestamps differ.
 const SHIFT_NS: i64 = 3_661_237_000_000;
 /// Parts of the names of the tables in which migration tools record their attempts and batches.
@@ -51,13 +52,13 @@ impl Restarts {
             run.ledger.miss(Obligation::Comparison, &why, &text);
         }
         let Some(usual) = usual.filter(|_| remains.dumps.values().all(Result::is_ok)) else { return };
-        run.ledger.meet(Obligation::Check, CHECK.0, 1);
+        run.ledger.meet(Obligation::Check, HALF_STARTED.0, 1);
         let Some((is_reliable, what)) = self.difference((runner, &config), &ours, &usual) else {
             return;
         };
         let what = format!("after an interrupted start, {what}");
         if is_reliable {
-            let cause = Cause::Violation { id: CHECK.0, title: CHECK.1, what, site: String::new() };
+            let cause = Cause::Violation { id: HALF_STARTED.0, title: HALF_STARTED.1, what, site: String::new() };
             record_finding(run, Failure { cause, at: remains.at, process: None });
         } else {
             run.ledger.miss(Obligation::Outcome, &fixed_words(&what).collect::<String>(), &|| what.clone());
@@ -75,11 +76,15 @@ impl Restarts {
         usual: &Contents,
     ) -> Option<(bool, String)> {
         let (mut objects, mut fields) = (&ours.schema ^ &usual.schema, ours.state.differences(&usual.state));
-        if config.search.ends_after == Some(StartKind::Upgrade) {
+        let is_upgrade = config.search.ends_after == Some(StartKind::Upgrade);
+        if is_upgrade {
             // The fault has also changed the work of the clients, which can include numbered tables.
             let common = &ours.schema & &usual.schema;
             objects.retain(|object| !common.iter().any(|other| fixed_words(object).eq(fixed_words(other))));
-            fields.clear();
+            let idle = self.idle_tables(runner, config).unwrap_or_default();
+            let has_null = |state: &State, field: &Field| state.values(field).contains_key("NULL");
+            fields
+                .retain(|it| idle.contains(&it.collection) || has_null(&ours.state, it) && !has_null(&usual.state, it));
         }
         fields.retain(|field| !ours.state.is_renumbered(field, &usual.state));
         // Anything that varies between runs, or that each start changes, is no evidence.
@@ -101,7 +106,17 @@ impl Restarts {
             return Some((true, what));
         }
         let field = fields.iter().find(|field| is_reliable(field)).or(fields.first())?;
-        Some((is_reliable(field), ours.state.contrast(field, &usual.state)))
+        Some((is_reliable(field) && !is_upgrade, ours.state.contrast(field, &usual.state)))
+    }
+
+    /// Returns the tables that have rows, and that the workload leaves alone if there is no upgrade.
+    fn idle_tables(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<BTreeSet<String>> {
+        let mut config = SimConfig { plan: Some(Plan::new()), ..config.clone() };
+        let last = self.reference(runner, &config)?;
+        config.search.ends_after = Some(StartKind::Startup);
+        let changed = self.reference(runner, &config)?.state.differences(&last.state);
+        let all = last.state.fields().map(|field| field.collection.clone());
+        Some(all.filter(|table| changed.iter().all(|field| field.collection != *table)).collect())
     }
 
     fn reference(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<Arc<Contents>> {

@@ -1,5 +1,6 @@
 //! Describes a race for the lines of CAUSE.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -40,10 +41,15 @@ pub(super) fn explain(run: &RunOutcome, script: &Script, serial: &[Option<Arc<Ou
         Work::Request(request) => request.route.receiver,
         Work::Background(process) | Work::Start { process, .. } => *process,
     });
-    let is_of_race =
-        |sender| workers.contains(&sender) || sender == call.sender || Some(sender) == run.listing.races.twin;
+    let mut involved: BTreeSet<u32> = workers.into_iter().chain(run.listing.races.twin).collect();
+    for exchange in &all[script.start..] {
+        involved.extend(involved.contains(&exchange.sender).then_some(exchange.receiver));
+    }
     let calls = |indexes: Range<usize>| -> Vec<&Exchange> {
-        all[indexes].iter().filter(|it| is_of_race(it.sender) && it.bytes.is_empty() && touches_data(it)).collect()
+        all[indexes]
+            .iter()
+            .filter(|it| involved.contains(&it.sender) && it.bytes.is_empty() && touches_data(it))
+            .collect()
     };
     let line = |label: &str, it: &Exchange| {
         let reply = main_reply(it).map(|reply| format!("   ({})", shortened(&reply.text, REPLY_MAX)));

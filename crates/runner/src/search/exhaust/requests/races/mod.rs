@@ -112,7 +112,7 @@ fn counted(count: usize, noun: &str) -> String {
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.
 fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
     let (later, of_startup, mut races) = (Requests::of(workload.run), Requests::of_startup(workload.run), vec![]);
-    for held in workload.kinds.iter().filter_map(|kind| workload.held(kind)) {
+    for held in workload.all_held() {
         let requests = if workload.is_in_period(held) { &later } else { &of_startup };
         let place = |(call, hold): (usize, Hold)| {
             let request = requests.all.iter().find(|it| it.index == call && (it.is_answered || hold != Hold::Reply))?;
@@ -148,7 +148,8 @@ fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
             gaps.insert(format!("`{request}` was not raced, because it never ran alone; send fewer requests"));
         }
         let calls = workload.held(kind).into_iter().flat_map(|unit| &unit.calls).map(|call| workload.exchange(*call));
-        let stores = calls.filter(|call| !call.is_http).map(|call| call.receiver);
+        let forwards = |server: u32| calls.clone().any(|call| call.sender == server);
+        let stores = calls.clone().filter(|call| !call.is_http && !forwards(call.receiver)).map(|call| call.receiver);
         let written: BTreeSet<u32> =
             stores.filter(|store| kind.footprint.written.iter().any(|it| it.0 == *store)).collect();
         for server in written.difference(&run.listing.races.readable) {

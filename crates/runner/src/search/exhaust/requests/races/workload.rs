@@ -78,12 +78,27 @@ impl<'a> Workload<'a> {
         ends.map(|index| self.exchange(index).position).all(|position| self.run.listing.period.contains(&position))
     }
 
-    /// Returns the unit of a kind that the search holds.
+    /// Returns the first unit of a kind that the search can hold.
     pub(super) fn held<'w>(&'w self, kind: &'w Kind) -> Option<&'w Unit> {
         self.units_of(kind).find(|unit| match unit.origin {
             Origin::Request | Origin::Background => self.is_in_period(unit),
             Origin::Start => !kind.footprint.written.is_empty(),
             Origin::CrowdedRequest => false,
+        })
+    }
+
+    /// Returns all units that the search holds: also the last request of each kind before a limit refuses the next.
+    pub(super) fn all_held(&self) -> impl Iterator<Item = &Unit> {
+        let is_refused =
+            |unit: &Unit| self.exchange(unit.start).reply.as_ref().and_then(|it| http::status(&it.bytes)) >= Some(400);
+        self.kinds.iter().flat_map(move |kind| {
+            let alike =
+                self.kinds.iter().filter(|other| other.request == kind.request).flat_map(|it| self.units_of(it));
+            let first = self.held(kind);
+            let later = |unit: &&Unit| first.is_some_and(|first| unit.start > first.start);
+            let refusal = alike.filter(later).filter(|unit| is_refused(unit)).map(|unit| unit.start).min();
+            let last = self.units_of(kind).filter(later).take_while(|unit| Some(unit.start) < refusal).last();
+            first.into_iter().chain(last.filter(|unit| unit.origin == Origin::Request && self.is_in_period(unit)))
         })
     }
 
