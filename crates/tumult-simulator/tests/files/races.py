@@ -169,6 +169,7 @@ def answer(descriptor: int) -> None:
 
 if "seed" in OPTIONS:
     handle("seed")
+    assert "picky" not in OPTIONS or len(pool[0]("SELECT name FROM users")) == 1
 while "worker" in OPTIONS:
     handle("work")
     time.sleep(0.2 + os.urandom(1)[0] / 2000)

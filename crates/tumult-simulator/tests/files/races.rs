@@ -129,7 +129,9 @@ fn two_workers_take_one_job_unless_they_lock_it() {
 
 #[test]
 fn two_instances_start_together() {
-    search(&file("duty", "seed")).assert_finding("EXTRA_ROW", "race web with instance");
+    for options in ["seed", "seed picky"] {
+        search(&file("duty", options)).assert_finding("EXTRA_ROW", "race web with instance");
+    }
     assert_search("duty", "seed lock", "");
 }
 

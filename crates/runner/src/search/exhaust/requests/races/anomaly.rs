@@ -56,10 +56,11 @@ pub(super) fn find(
     let noise = serial.iter().zip(&varied).flat_map(|(one, other)| one.state.differences(&other.state)).collect();
     let mut judgement = Judgement { race, script, serial, allowed, noise };
     let mut anomalies = Vec::from_iter(judgement.new_error().or_else(|| judgement.double_success()));
-    if !judgement.has_refusal() && !judgement.has_allowed_data() {
+    // A refused request may leave the rows of its compensation. A start may fail just because of an extra row.
+    if (script.is_of_start() || !judgement.has_refusal()) && !judgement.has_allowed_data() {
         anomalies.extend(judgement.extra_rows());
         // Background work that the race only waits for cannot be left out.
-        if !matches!(script.party(Side::Rival).work, Work::Background(_)) {
+        if !judgement.has_refusal() && !matches!(script.party(Side::Rival).work, Work::Background(_)) {
             let alone = both(&|n| Order::Serial(vec![SIDES[n]]))?;
             let alone = alone.each_ref().map(|outcome| &outcome.state);
             anomalies.extend(judgement.lost_updates(alone));
