@@ -117,9 +117,15 @@ impl DeterminismCheck<'_> {
             .saturating_add(isolated.unwrap_or_default().saturating_mul(SLOWDOWN_MAX));
         let padding = if record { Padding::number(1) } else { Padding::NONE };
         let mut worker = Worker::start(&isolator.position, isolated.is_some()).map_err(failed)?;
-        let run = |config| {
-            let request = RunRequest::new(&self.runner.staged(config), record, padding, isolated);
-            worker.ask(&request, patience).map_err(failed)
+        let run = |config: &SimConfig| {
+            let mut config = config.clone();
+            // Each kind of replacement applies once.
+            loop {
+                let outcome =
+                    worker.ask(&RunRequest::new(&config, record, padding, isolated), patience).map_err(failed)?;
+                let Some(other) = self.runner.replacement(&config, &outcome) else { return Ok(outcome) };
+                config = other;
+            }
         };
         configs.map(run).collect()
     }

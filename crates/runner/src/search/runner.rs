@@ -132,12 +132,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns the settings with the script of their race, if they have a prepared one.
-    pub(super) fn staged<'c>(&self, config: &'c SimConfig) -> Cow<'c, SimConfig> {
+    fn staged<'c>(&self, config: &'c SimConfig) -> Cow<'c, SimConfig> {
         self.races.as_ref().and_then(|races| races.staged(config)).map_or(Cow::Borrowed(config), Cow::Owned)
     }
 
     /// Returns the settings with which a run must be repeated, because it has shown what its faults need.
-    fn replacement(&self, config: &SimConfig, outcome: &RunOutcome) -> Option<SimConfig> {
+    pub(super) fn replacement(&self, config: &SimConfig, outcome: &RunOutcome) -> Option<SimConfig> {
         with_early_faults(config, outcome).or_else(|| self.races.as_ref()?.prepare(self, config, outcome))
     }
 
