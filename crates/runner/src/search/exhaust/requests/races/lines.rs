@@ -59,7 +59,7 @@ pub(super) fn explain(run: &RunOutcome, script: &Script, serial: &[Option<Arc<Ou
     let rows = |label: &str, calls: &[&Exchange], end: usize| {
         let shown = &calls[end.min(calls.len()).saturating_sub(CALLS_MAX)..end.min(calls.len())];
         let rest = Some(calls.len() - shown.len()).filter(|rest| *rest > 0);
-        let rest = rest.map(|rest| format!("{label:7} … and {rest} calls that are not shown"));
+        let rest = rest.map(|rest| format!("{label:7} … and {rest} more"));
         shown.iter().map(|it| line(label, it)).chain(rest).collect::<Vec<_>>()
     };
 
