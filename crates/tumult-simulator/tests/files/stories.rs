@@ -167,7 +167,7 @@ fn search_of_requests_finds_the_lost_job_without_a_fault_in_the_file() {
     passed.journal(0);
     run_in(passed.folder, "requests.toml", &[("TUMULT_SEARCH", "requests")]).assert_fails_with(&[
         "at 8 distinct requests",
-        "the end of DURING limits delays and outages to 3.",
+        "the end of DURING limits delays to 3.",
         "if the sender is killed after  worker -> db BLMOVE jobs",
     ]);
 }

@@ -245,7 +245,7 @@ fn describe_extent(requests: &Requests<'_>, places: &[Place], in_startup: usize,
     ];
     let parts = [
         Some(kinds.into_iter().flatten().collect::<Vec<_>>().join(" and ")),
-        longest.map(|it| format!("; the end of DURING limits delays and outages to {it:.1?}")),
+        longest.map(|it| format!("; the end of DURING limits delays to {it:.1?}")),
         (unreadable > 0)
             .then(|| format!("; {unreadable} requests could not be decoded, and were told apart only by their order")),
     ];

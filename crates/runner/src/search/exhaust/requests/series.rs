@@ -87,7 +87,13 @@ impl Series<'_> {
         let first = self.all[0];
         self.requests.caller(first).filter(|_| self.all.len() >= OCCURRENCES_MIN)?;
         let what = What::Disconnect(self.requests.name(first.exchange.sender));
-        Some(self.place(first, "the connection breaks before each", Moment::Request, what, Some(LONG)))
+        Some(self.place(first, "the connection breaks before each", Moment::Request, what, Some(self.outage())))
+    }
+
+    /// Returns the duration of a long fault. It leaves as much time again, for a backlog or an exponential backoff.
+    fn outage(&self) -> Duration {
+        let rest = self.requests.run.listing.ends_at.map(|end| end.saturating_since(self.all[0].exchange.sent));
+        rest.map_or(LONG, |rest| LONG.min(Duration::from_millis((rest.as_millis() as u64 / 2).max(1))))
     }
 
     /// Cuts the power of a receiver that keeps its sender waiting.
@@ -109,12 +115,10 @@ impl Series<'_> {
         })
     }
 
-    /// Keeps each of the two machines down while work piles up, unless it is among the `stopped` ones. It has as much time
-    /// again to catch up.
+    /// Keeps each of the two machines down while work piles up, unless it is among the `stopped` ones.
     fn outages(&self, stopped: &mut BTreeSet<u32>) -> Vec<Place> {
         let (run, first) = (self.requests.run, self.all[0]);
-        let lasts = run.listing.ends_at.map_or(LONG, |end| LONG.min(end.saturating_since(first.exchange.sent) / 2));
-        let lasts = Duration::from_secs(lasts.as_secs());
+        let lasts = Duration::from_secs(self.outage().as_secs());
         let moment = if first.is_answered { Moment::Reply } else { Moment::Request };
         [
             (first.exchange.sender, "the sender stays down after"),
