@@ -183,11 +183,11 @@ pub(crate) struct Run {
     /// Number of seeds to run in parallel per test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
-    /// Search strategy; `requests` injects faults at each distinct request of one run, and `races` overlaps them
-    /// [default: as declared].
-    #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests", "races"])]
+    /// Search strategy; `auto` divides its time among all searches, `requests` injects faults at each distinct request of
+    /// one run, and `races` overlaps them [default: as declared].
+    #[arg(long, value_name = "KIND", value_parser = ["auto", "seeds", "rates", "guided", "portfolio", "requests", "races"])]
     pub(crate) search: Option<String>,
-    /// Restrict a request or race search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    /// Restrict `auto`, or a request or race search, to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART")]
     pub(crate) focus: Vec<String>,
     /// Disk model, which decides what survives a power loss [default: as declared, or ext4 for experiment files and

@@ -45,10 +45,10 @@ pub(crate) fn validate_schedule(schedule: Option<&LitStr>, errors: &mut Errors) 
 pub(crate) fn validate_search(search: Option<&LitStr>, errors: &mut Errors) {
     let Some(search) = search else { return };
     let name = search.value();
-    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio" | "requests" | "races") {
+    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio" | "requests" | "races" | "auto") {
         errors.at(
             search,
-            format!("unknown search `{name}`: write \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""),
+            format!("unknown search `{name}`: write \"auto\", \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""),
         );
     }
 }

@@ -35,6 +35,7 @@ use proc_macro::{Span, TokenStream};
 /// | `max_crashes = 1` | number of crashes in each of these plans | `max_faults` |
 /// | `losses_until = "300ms"` | virtual time from which these plans lose no message | the end of the run |
 /// | `search = "requests"` | injects faults at each distinct TCP request in one run, and drops each `cancellable` future at each suspension point, instead of many seeds; `max_faults = 2` adds a fault during each recovery | off |
+/// | `search = "auto"` | divides its time among all searches, adds checks that need no declaration, and lists the distinct failure modes | |
 /// | `search = "races"` | overlaps each distinct request with its copy and with other work on the same data, instead of many seeds, and fails for outcomes that no serial order gives | |
 /// | `crash_states = 16` | cuts the power at every change of a disk in one run, and tries up to this many states of the disk there, instead of many seeds | off |
 /// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs, or whose function asserts an insta snapshot |

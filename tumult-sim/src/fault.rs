@@ -11,5 +11,5 @@
 
 pub use tumult_scenario::fault::{
     Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, Rival, RollingUpgrade, Signal,
-    What, When, ahead, behind, blocking_point, cancellable, point, quiet_since,
+    What, When, ahead, behind, blocking_point, cancellable, load_factor, point, quiet_since,
 };

@@ -204,10 +204,10 @@ pub(super) struct Search {
     pub(super) seed: Option<Seed>,
     /// Instead of trying seeds, disturb each distinct request to a `--server` or within a `--deployment`.
     /// `requests` looks for hangs, duplicate writes and transactions left open, and lists how the tests fail. `races`
-    /// looks for outcomes that no serial order gives.
-    #[arg(long = "search", value_name = "KIND", value_parser = ["requests", "races"], conflicts_with_all = ["seeds", "seed", "vary"])]
+    /// looks for outcomes that no serial order gives. `auto` divides its time among these and all other searches.
+    #[arg(long = "search", value_name = "KIND", value_parser = ["auto", "requests", "races"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
-    /// Restrict a request or race search to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    /// Restrict that search to a machine, to `startup`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART", requires = "kind")]
     focus: Vec<String>,
     /// Fail if a test fails with any fault of that search.

@@ -55,6 +55,8 @@ pub enum Effect {
     Descriptors(ProcessId, u32),
     /// Lets threads of an unmodified program stall for less than this time. Zero ends all stalls.
     SlowThreads(ProcessId, Duration),
+    /// Asks a client for this multiple of its usual load.
+    Load(ProcessId, u32),
     /// Switches the machine of a running or finished process off and on. Its disk loses exactly these pending parts.
     PowerCycle(ProcessId, Vec<RangeInclusive<u32>>),
 }

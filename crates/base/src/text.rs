@@ -1,4 +1,10 @@
-//! Shortens texts for reports.
+//! Words for reports: counts, and shortened texts.
+
+/// Returns a number with its noun, such as `1 run` or `2 runs`.
+pub fn counted(count: impl std::fmt::Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
 
 /// Returns the first `chars_max` characters of a text, followed by `…` if it has more.
 pub fn shortened(text: &str, chars_max: usize) -> String {

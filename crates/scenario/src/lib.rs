@@ -2,6 +2,7 @@
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
+pub mod audit;
 pub mod data;
 pub mod experiments;
 pub mod fault;

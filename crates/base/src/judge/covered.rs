@@ -1,6 +1,7 @@
 //! Describes in one line what the runs of a test have exercised, and what they have left out.
 
 use super::{Ledger, Obligation, Problem};
+use crate::counted;
 
 /// Maximum number of items in each list.
 const ITEMS_MAX: usize = 6;
@@ -38,10 +39,6 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         list("allowed", allowed.iter().map(first_line).collect()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn list(label: &str, mut items: Vec<String>) -> Option<String> {

@@ -67,6 +67,18 @@ impl Ledger {
         entries.filter_map(|entry| Some(&*entry.example.as_ref()?.1))
     }
 
+    /// Removes the misses of an obligation that the test does not allow. Returns the subject and the description of each.
+    pub fn take_misses(&mut self, obligation: Obligation) -> Vec<(String, String)> {
+        let allowed = self.only_allowances();
+        let entries = self.entries.iter_mut().filter(|entry| entry.obligation == obligation);
+        let take = |entry: &mut Entry| {
+            let (_, why) = entry.example.take_if(|(_, why)| !allowed.allows(obligation, why))?;
+            entry.missed = 0;
+            Some((entry.subject.clone(), why))
+        };
+        entries.filter_map(take).collect()
+    }
+
     /// Completes the ledger of a run that has passed.
     pub fn close_run(&mut self, seed: Seed) {
         self.meet(Obligation::Run, "", 1);

@@ -95,6 +95,10 @@ pub struct Process {
     pub descriptors: Descriptors,
     /// The stalls of its threads, if a fault has ever allowed them.
     pub slow_threads: Option<Box<SlowThreads>>,
+    /// The multiple of its usual load that a fault asks for.
+    pub load_factor: u32,
+    /// Number of times that it has read this factor.
+    pub load_reads: u32,
     /// Number of times that its tasks were polled.
     pub polls: u64,
     key: Key,
@@ -233,6 +237,8 @@ impl Processes {
             clock,
             descriptors: Descriptors::default(),
             slow_threads: None,
+            load_factor: 1,
+            load_reads: 0,
             polls: 0,
             key: key.child("process").child(name),
             random: None,

@@ -35,6 +35,10 @@ impl World {
             Effect::Disk(p, change) => self.disks.apply(&mut self.core, *p, change),
             Effect::Descriptors(p, limit) => self.limit_descriptors(*p, *limit),
             Effect::SlowThreads(p, longest) => self.slow_threads(*p, *longest),
+            Effect::Load(p, factor) => {
+                self.processes.get_mut(*p).load_factor = *factor;
+                true
+            }
         }
     }
 

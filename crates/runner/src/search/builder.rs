@@ -9,6 +9,7 @@ use super::artifacts;
 use super::confirm::Replays;
 use super::environment::{Check, Environment};
 use super::exhaust::Bounds;
+use super::findings::Known;
 use super::found::Found;
 use super::isolation::{Isolation, PATIENCE};
 use super::logs::Logs;
@@ -91,6 +92,10 @@ pub struct Search {
     pub(super) pinned: Vec<(String, Token)>,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
+    /// The symptoms of the failure mode to which the search belongs.
+    pub(super) bug: Option<Symptoms>,
+    /// The findings for which the search `auto` does not fail.
+    pub(super) known: Known,
     /// File and line of the token that is replayed, if it is a pinned one.
     pub(super) pinned_at: Option<String>,
     /// Folder for the report page of a failing case.
@@ -136,6 +141,8 @@ impl Search {
             causes: None,
             pinned: vec![],
             symptoms: None,
+            bug: None,
+            known: Known::default(),
             pinned_at: None,
             explains_replays: None,
             folder: None,
@@ -164,7 +171,7 @@ impl Search {
         }
         let bounds = Bounds::requested(decl, env)?;
         // A search of requests knows the cause of each of its failures.
-        search = search.explain(env.explain.unwrap_or(if bounds.traffic.is_some() { Duration::ZERO } else { EXPLAIN }));
+        search = search.explain(env.explain.unwrap_or(if bounds.kind.is_some() { Duration::ZERO } else { EXPLAIN }));
         if search.explains.is_none() && search.check != Check::All {
             search.confirms = Replays::One;
         }
@@ -189,7 +196,7 @@ impl Search {
         }
         search.explains_replays = env.explain.filter(|budget| !budget.is_zero());
         // A test of requests has no faults of its own, so its single run would pass without having tried anything.
-        if env.seed.is_none() || bounds.traffic.is_some() {
+        if env.seed.is_none() || bounds.kind.is_some() {
             search.bounds = bounds;
         }
         if let Some(schedule) = decl.schedule {
@@ -199,6 +206,9 @@ impl Search {
         search.cases = Cases::Numbered { test: search.subject.seed_name().to_owned(), total, shard: env.shard };
         if let Some(seed) = env.seed {
             search = search.seed(seed);
+        }
+        if bounds.is_auto() && !worker::is_worker() {
+            search.known = Known::read(&pins::folder(&search.subject, env), &search.subject.id)?;
         }
         match &env.replay {
             Some(token) => search.replayed(token.clone()),

@@ -1,6 +1,6 @@
 //! Describes the course of a failing run from its recording, without further runs.
 
-use super::exhaust::{HALF_STARTED, describe_disturbances};
+use super::exhaust::{HALF_STARTED, audit, describe_disturbances};
 use crate::report::{Details, How, RunView, Traffic};
 use tumult_base::VariedChoices as _;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
@@ -42,7 +42,8 @@ pub(super) fn describe_causes(
         hints.push("the test failed during setup, before anything was simulated".to_owned());
     }
     // No single event leads to a difference from another run.
-    let is_of_comparison = !best.listing.races.explanation.is_empty() || failure.invariant() == Some(HALF_STARTED.0);
+    let is_of_comparison = !best.listing.races.explanation.is_empty()
+        || failure.invariant().is_some_and(|id| id == HALF_STARTED.0 || audit::CHECKS.contains(&id));
     let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::debug;
-use super::exhaust::TrafficSearch;
+use super::exhaust::SearchKind;
 use super::isolation::{Isolation, PATIENCE, PATIENCE_MIN};
 use super::logs::TraceOutput;
 use super::portfolio::Strategy;
@@ -71,7 +71,7 @@ pub(crate) struct Environment {
     /// The strategy of the search; `None` leaves it to the test's declaration.
     pub(crate) strategy: Option<Strategy>,
     /// The search that replaces the seeds.
-    pub(crate) traffic: Option<TrafficSearch>,
+    pub(crate) kind: Option<SearchKind>,
     /// Whether that search ends at its first failure.
     pub(crate) fails_fast: bool,
     /// The machines and the requests to which that search is restricted.
@@ -141,13 +141,13 @@ impl Environment {
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
             snapshots: parse(lookup, "TUMULT_SNAPSHOTS", snapshots)?,
             strategy: parse(lookup, "TUMULT_SEARCH", |value| match Strategy::named(value) {
-                None if TrafficSearch::named(value).is_none() => {
-                    Err("expected `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`".into())
+                None if SearchKind::named(value).is_none() => {
+                    Err("expected `auto`, `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`".into())
                 }
                 strategy => Ok(strategy),
             })?
             .flatten(),
-            traffic: parse(lookup, "TUMULT_SEARCH", |value| Ok(TrafficSearch::named(value)))?.flatten(),
+            kind: parse(lookup, "TUMULT_SEARCH", |value| Ok(SearchKind::named(value)))?.flatten(),
             fails_fast: parse(lookup, "TUMULT_FAIL_FAST", switch)?.unwrap_or(false),
             focus: trimmed_value(lookup, "TUMULT_FOCUS")?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
@@ -398,7 +398,11 @@ mod tests {
             ("TUMULT_REALISM", "high", "expected `typical` or `adversarial`"),
             ("TUMULT_DISK", "xfs", "expected `ext4` or `posix`"),
             ("TUMULT_PATIENCE", "9", "expected a duration with a unit"),
-            ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`"),
+            (
+                "TUMULT_SEARCH",
+                "random",
+                "expected `auto`, `rates`, `guided`, `portfolio`, `requests`, `races` or `seeds`",
+            ),
             (
                 "TUMULT_LOG",
                 "info,a=loud",

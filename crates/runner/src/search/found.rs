@@ -40,6 +40,8 @@ pub struct Found {
     pub(crate) notes: Vec<String>,
     /// The failures that the faults of the search have caused in a plain test.
     pub(crate) test_failures: Vec<super::census::CausedFailure>,
+    /// The result of the search `auto`.
+    pub(super) findings: Option<super::findings::Findings>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
@@ -119,6 +121,7 @@ impl Found {
             crash_states: None,
             notes: vec![],
             test_failures: vec![],
+            findings: None,
             isolated: None,
         }
     }

@@ -11,7 +11,7 @@ use super::debug;
 use super::determinism::DeterminismCheck;
 use super::diagnose::{Case, Diagnosis};
 use super::environment::Check;
-use super::exhaust::{Bounds, Comparison, PLAIN_TEST, TrafficSearch};
+use super::exhaust::{Bounds, Comparison, PLAIN_TEST, SearchKind};
 use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
 use super::logs::TraceOutput;
@@ -162,9 +162,10 @@ impl Search {
         if let Some(bounds) = self.bounds.checked() {
             return self.exhaust(bounds, runner, begun);
         }
-        match self.bounds.traffic {
-            Some(TrafficSearch::Requests) => return self.exhaust_requests(runner, begun),
-            Some(TrafficSearch::Races) => return self.exhaust_races(runner, begun),
+        match self.bounds.kind {
+            Some(SearchKind::Auto) => return self.run_auto(runner, begun),
+            Some(SearchKind::Requests) => return self.exhaust_requests(runner, begun),
+            Some(SearchKind::Races) => return self.exhaust_races(runner, begun),
             None => {}
         }
         if let Some(states) = self.bounds.crash_states {
@@ -241,7 +242,7 @@ impl Search {
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,
-            traffic: self.bounds.traffic,
+            kind: self.bounds.kind,
             further,
             warnings: &warnings,
             wall,
@@ -302,6 +303,7 @@ impl Search {
             crash_states: None,
             notes,
             test_failures: vec![],
+            findings: None,
             isolated: None,
         }
     }

@@ -25,6 +25,7 @@ mod environment;
 mod evidence;
 mod exhaust;
 mod explain;
+pub mod findings;
 mod found;
 mod isolation;
 mod logs;

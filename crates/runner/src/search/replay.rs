@@ -35,6 +35,8 @@ pub struct Replay {
     pub warnings: Vec<String>,
     /// Whether the run is known to have executables.
     pub has_executables: bool,
+    /// Whether `search = "auto"` has made the run.
+    pub is_of_auto: bool,
 }
 
 impl FromStr for Replay {
@@ -66,6 +68,7 @@ impl FromStr for Replay {
             seed: Redraw::seed_of_run(token.seed, &token.redraws),
             warnings,
             has_executables: token.files != FileHashes::default(),
+            is_of_auto: token.site.is_some(),
         })
     }
 }

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::artifacts;
 use super::census::{CausedFailure, Verdict};
+use super::findings::Findings;
 use super::mode::State;
 use super::seeds::Shard;
 use super::subject::Subject;
@@ -96,6 +97,8 @@ pub(super) struct Extras<'a> {
     pub(super) notes: &'a [String],
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     pub(super) test_failures: &'a [CausedFailure],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) findings: Option<&'a Findings>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) declaration: Option<Declaration>,
     /// The number of seeds that did not run because the time budget ended the search.

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::debug;
-use super::exhaust::{Comparison, Races, Restarts};
+use super::exhaust::{Auditor, Comparison, Races, Restarts};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -55,6 +55,8 @@ pub(crate) struct Runner<'a> {
     pub(super) races: Option<Arc<Races>>,
     /// Judges the runs that have an interrupted start.
     pub(super) restarts: Arc<Restarts>,
+    /// Judges the runs that ask for an audit.
+    pub(super) auditor: Option<Arc<Auditor>>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -81,6 +83,7 @@ impl<'a> Runner<'a> {
             comparison: None,
             races: Some(Arc::default()),
             restarts: Arc::default(),
+            auditor: Some(Arc::default()),
             isolator,
         }
     }
@@ -103,6 +106,7 @@ impl<'a> Runner<'a> {
             comparison: self.comparison.clone(),
             races: self.races.clone(),
             restarts: Arc::clone(&self.restarts),
+            auditor: self.auditor.clone(),
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -146,6 +150,7 @@ impl<'a> Runner<'a> {
         if !self.races.as_ref().is_some_and(|races| races.judge(self, config, outcome)) {
             self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
             self.restarts.judge(self, config, outcome);
+            self.auditor.as_ref().inspect(|it| it.judge(self, config, outcome));
         }
         self.symptoms.inspect(|it| it.accept(outcome));
     }

@@ -71,7 +71,7 @@ impl Session {
         let mut env = Environment::of_process().or_panic();
         announce(&env);
         // The figures of experiments and failure modes refer to the declared rates.
-        if kind == TestKind::Test && decl.search.is_none() && env.traffic.is_none() {
+        if kind == TestKind::Test && decl.search.is_none() && env.kind.is_none() {
             env.strategy.get_or_insert(Strategy::Rates);
         }
         if expected_panic.is_some() {
@@ -80,7 +80,7 @@ impl Session {
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
         // A failure mode relies on its own trigger.
-        env.traffic = env.traffic.filter(|_| mode.is_none());
+        env.kind = env.kind.filter(|_| mode.is_none());
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }
@@ -90,8 +90,8 @@ impl Session {
             && env.time_budget.is_none();
         // The seed that fails as expected may be in any share.
         let needs_all_seeds = judges_all_seeds || expected_panic.is_some();
-        let runs_on_another_machine = (needs_all_seeds
-            || Bounds::requested(decl, &env).is_ok_and(Bounds::is_exhaustive))
+        let is_indivisible = |bounds: Bounds| bounds.is_exhaustive() && (!bounds.is_auto() || mode.is_some());
+        let runs_on_another_machine = (needs_all_seeds || Bounds::requested(decl, &env).is_ok_and(is_indivisible))
             && env.seed.is_none()
             && env.replay.is_none()
             && {
@@ -179,7 +179,8 @@ impl Session {
     /// Panics if the token belongs to another test, or if the declared schedule is invalid.
     #[track_caller]
     pub(crate) fn search(&self) -> Search {
-        Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic()
+        let search = Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic();
+        Search { bug: self.mode.as_ref().map(|mode| mode.symptoms), ..search }
     }
 
     /// Writes the summary and the journal, and fails the test unless the judge passes it. `shows`
@@ -227,6 +228,7 @@ impl Session {
             counts_runs,
             notes: &found.notes,
             test_failures: &found.test_failures,
+            findings: found.findings.as_ref(),
             ..judged
         };
         let written = self.write_results(&summary, &extras, evidence);

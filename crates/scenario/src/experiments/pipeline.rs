@@ -175,7 +175,7 @@ impl Pipeline<'_, '_> {
         self.x.arm_triggers(&triggers);
         // The other phases are the measure for this one, so a search of crash points leaves them without faults.
         self.x.inner().world.borrow_mut().disks.begin_crash_points();
-        let (from, length) = (self.times.during, self.x.declared.during);
+        let (from, length) = (self.times.during, self.x.declared.during.max(self.x.time_for_outages()));
         (self.times.rollback, self.times.end) = (from + length, from + length);
         let due = |action: &super::action::Declared| from + action.at.min(length);
         let mut stops: Vec<Time> = self.x.declared.actions.iter().map(due).collect();
@@ -229,6 +229,7 @@ impl Pipeline<'_, '_> {
         if self.x.requires_health {
             self.x.await_clients();
         }
+        self.x.settle();
         self.x.decide_deadlines();
         self.times.end = self.times.end.max(self.x.now());
     }

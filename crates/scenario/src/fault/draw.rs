@@ -302,6 +302,7 @@ f6 at 9.784s pause n2 for 216ms
                 Signal | LoseMessage | Upgrade | Rollback | KillChild | SignalChild | SlowThreads | PowerCycle
             ) || [FaultKind::Disconnect, FaultKind::Reject, FaultKind::Cancel, FaultKind::Withhold, FaultKind::Race]
                 .contains(&kind)
+                || kind == FaultKind::Surge
         };
         let of_itself =
             || FaultKind::ALL.into_iter().filter(|k| anywhere(*k) && k.latent().is_none() && !asked_for(*k));

@@ -18,6 +18,7 @@ pub(super) fn setting(effect: &Effect) -> Option<Setting> {
         Effect::StealCpu(p, _) => (p.0, 32),
         Effect::PressMemory(p, _) => (p.0, 33),
         Effect::SlowThreads(p, _) => (p.0, 34),
+        Effect::Load(p, _) => (p.0, 35),
         Effect::Name(name, change) => (name.0, OF_NAMES + change.setting()),
         _ => return None,
     })

@@ -19,15 +19,15 @@ use tumult_base::{Stream, VecMap};
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct Profile {
-    pub(super) weights: VecMap<FaultKind, u32>,
+    pub(crate) weights: VecMap<FaultKind, u32>,
     pub(super) every: Duration,
     pub(crate) lasts: (Duration, Duration),
-    pub(super) grace: Option<Duration>,
+    pub(crate) grace: Option<Duration>,
     pub(super) max_active: usize,
-    pub(super) budget: Budget,
+    pub(crate) budget: Budget,
     /// Whether the budget was set, and is not the default.
     has_own_budget: bool,
-    pub(super) spared: Vec<String>,
+    pub(crate) spared: Vec<String>,
     pub(super) rules: Vec<String>,
     pub(super) names: Vec<String>,
     pub(super) domains: Vec<Vec<String>>,
@@ -51,8 +51,8 @@ impl PartialEq for NamedKinds {
 }
 
 impl Default for Profile {
-    /// Generates every kind of fault except rules, signals, single lost messages, upgrades, slow threads, power cycles
-    /// and faults of children, requests and futures, on average one every 10 s, each lasting 100 ms to 10 s. At most three
+    /// Generates every kind of fault except rules, signals, single lost messages, upgrades, slow threads, power cycles,
+    /// surges and faults of children, requests and futures, on average one every 10 s, each lasting 100 ms to 10 s. At most three
     /// faults are active and at most one process is down at once.
     ///
     /// Signals need an explicit weight: a signal kills a process that does not handle it, as `kill` does, and

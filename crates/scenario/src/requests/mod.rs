@@ -63,6 +63,18 @@ pub struct Listing {
     pub remains: Option<crate::sim::Remains>,
     /// The facts for a race search.
     pub races: crate::races::Record,
+    /// The facts for `search = "auto"`.
+    pub observations: crate::audit::Observations,
+}
+
+impl Listing {
+    /// Returns the index of the latest request that a process has received, but not answered, at a time.
+    pub fn handled_by(&self, process: u32, at: Time) -> Option<usize> {
+        let earlier = &self.exchanges[..self.exchanges.partition_point(|it| it.sent <= at)];
+        earlier
+            .iter()
+            .rposition(|it| it.receiver == process && it.reply.as_ref().is_some_and(|reply| at <= reply.ended))
+    }
 }
 
 /// Asks a run for the data of a server that has received only the beginning of a connection. The run ends there.

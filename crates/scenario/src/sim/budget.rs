@@ -47,7 +47,10 @@ impl Sim {
 
     /// Returns how the faults that occurred exceeded the declared budget.
     pub(super) fn budget_excess(&self) -> Option<String> {
-        let budget = self.complete_budget()?;
+        self.excess_over(&self.complete_budget()?)
+    }
+
+    pub(super) fn excess_over(&self, budget: &Budget) -> Option<String> {
         let outcomes = self.fault_outcomes();
         // A fault lasts as long as it was active in this run.
         let occurred = outcomes.iter().filter_map(|o| {

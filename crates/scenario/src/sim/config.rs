@@ -87,6 +87,12 @@ pub struct SearchOptions {
     pub ends_after: Option<super::StartKind>,
     /// Set if the run belongs to a race.
     pub staging: Option<Box<crate::races::Staging>>,
+    /// Whether the run has only its declared faults.
+    pub skips_random_faults: bool,
+    /// Set if the run belongs to `search = "auto"`: the part of that search, and the work that its fault disturbs.
+    pub site: Option<String>,
+    /// Set if the run is compared with an undisturbed one.
+    pub audit: Option<crate::audit::Audit>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

@@ -36,6 +36,7 @@ impl Sim {
         if self.judge_recovery() {
             self.until_clients_finish();
         }
+        self.settle();
         // A system that has lost its quorum need not meet its deadlines either.
         if self.liveness.excused.is_none() {
             self.decide_deadlines();

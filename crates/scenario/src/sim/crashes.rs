@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Sim;
+use super::audit::calm_since;
 use crate::fault::{Category, FaultKind, Outcome};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{ProcessId, Time};
@@ -132,17 +133,21 @@ impl Sim {
             if server.has_exceeded_start_limit {
                 record_start_limit(ledger, &server.name, server.restart_policy.and_then(|it| it.limit));
             }
-            let calm = faults.iter().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(Time::MAX);
-            let mut deaths = self.crashes_of_servers();
-            deaths.retain(|it| it.process == id && !it.is_of_child && it.since >= calm);
-            let longest = deaths.iter().map(|it| it.at - it.since).max().unwrap_or_default();
-            if let [first, _, ..] = &deaths[..]
-                && (!server.is_alive() || world.now() - server.since <= longest)
-            {
-                let why = || format!("{} at each of {} starts after the last fault", first.what, deaths.len());
-                ledger.miss(Obligation::Server, &server.name, &why);
+            if let Some((_, why)) = self.crash_loop(id, faults) {
+                ledger.miss(Obligation::Server, &server.name, &|| why.clone());
             }
         }
+    }
+
+    /// Counts and describes the starts of a server after the last fault, if there are several and all have failed.
+    pub(super) fn crash_loop(&self, id: ProcessId, faults: &[Outcome]) -> Option<(usize, String)> {
+        let (world, calm) = (self.run.world.borrow(), calm_since(faults)?);
+        let (server, mut deaths) = (world.processes.get(id), self.crashes_of_servers());
+        deaths.retain(|it| it.process == id && !it.is_of_child && it.since >= calm);
+        let longest = deaths.iter().map(|it| it.at - it.since).max()?;
+        let (starts, has_failed) = (deaths.len(), !server.is_alive() || world.now() - server.since <= longest);
+        (starts > 1 && has_failed)
+            .then(|| (starts, format!("{} at each of {starts} starts after the last fault", deaths[0].what)))
     }
 
     /// Records the panics of executables that may have gone unnoticed.

@@ -50,6 +50,8 @@ pub(super) struct Faults {
     offered: Vec<String>,
     /// The number of the first trigger that was drawn, if the test draws triggers itself.
     pub(super) first_drawn_trigger: Option<usize>,
+    /// The profile from which it has drawn them.
+    pub(super) profile_of_triggers: Option<Profile>,
     /// Whether the test expects that some declared faults cannot be injected.
     pub(super) may_be_skipped: bool,
     /// The results of [`Profile::named_kinds`].
@@ -187,7 +189,7 @@ impl Sim {
             Some(plan) => plan.iter().filter(|f| is_armed_first(f)).cloned().collect(),
             None => self.drawn_and_declared(),
         };
-        chosen.retain(|fault| !self.was_armed_for_startup(fault));
+        chosen.retain(|fault| self.is_left_to_arm(fault));
         if self.config.search.budgeted
             && let Err(error) = self.check_budgets(&chosen)
         {
@@ -266,7 +268,7 @@ impl Sim {
     }
 
     /// Adds the budget, the names and the zones of the simulation to a profile.
-    fn complete(&self, profile: &Profile) -> Profile {
+    pub(super) fn complete(&self, profile: &Profile) -> Profile {
         let spared = self.faults.spared.iter().map(|process| self.name(*process));
         let mut profile = spared.fold(self.with_zones(profile), Profile::spare);
         profile.upgradable = self.upgradable();
@@ -317,7 +319,7 @@ impl Sim {
             Some(plan) => plan.iter().filter(|f| f.id.starts_with(TRIGGER)).cloned().collect(),
             None => self.planned_triggers(triggers),
         };
-        chosen.retain(|fault| !self.was_armed_for_startup(fault));
+        chosen.retain(|fault| self.is_left_to_arm(fault));
         self.begin_period(true);
         self.arm(chosen, self.now());
         if let Some(test) = self.startup.deferred.take() {
@@ -329,8 +331,10 @@ impl Sim {
         (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect()
     }
 
-    fn was_armed_for_startup(&self, fault: &PlannedFault) -> bool {
-        self.faults.plan.get(&fault.id).is_some_and(PlannedFault::is_of_startup)
+    /// Returns whether the run wants a fault, and has not armed it for its startup.
+    fn is_left_to_arm(&self, fault: &PlannedFault) -> bool {
+        let is_unwanted = self.config.search.skips_random_faults && matches!(self.faults.origin(fault), Origin::Seed);
+        !is_unwanted && !self.faults.plan.get(&fault.id).is_some_and(PlannedFault::is_of_startup)
     }
 
     pub(super) fn arm(&mut self, faults: Vec<PlannedFault>, from: Time) {

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
+use crate::audit::{Audit, Flow};
 use crate::data::{Data, Scope};
 use crate::fault::Outcome;
 use crate::fault::Profile;
@@ -71,6 +72,15 @@ pub trait SimInternals {
 
     /// Returns the properties of the test that a race search needs.
     fn race_traits(&mut self) -> &mut Traits;
+
+    /// Returns the audit that the search asks for.
+    fn audit(&self) -> Option<Audit>;
+
+    /// Hands the record of a client to that audit.
+    fn add_flow(&mut self, flow: Flow);
+
+    /// Returns whether a server has failed to start so often that the audit need not wait for it.
+    fn cannot_start(&self) -> bool;
 
     /// Runs until the data of a server is read. Returns `None` if it has no reader, or if the run fails.
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>>;
@@ -185,6 +195,18 @@ impl SimInternals for Sim {
         &mut self.race_traits
     }
 
+    fn audit(&self) -> Option<Audit> {
+        self.config.search.audit
+    }
+
+    fn add_flow(&mut self, flow: Flow) {
+        self.audit.flows.push(flow);
+    }
+
+    fn cannot_start(&self) -> bool {
+        Self::cannot_start(self)
+    }
+
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>> {
         self.read_data(|other| other == server.0, scope).remove(&server.0)
     }
@@ -206,6 +228,7 @@ impl SimInternals for Sim {
     fn draws_triggers_after(&mut self, count: usize, profile: &Profile) {
         self.faults.named_kinds.extend(profile.named_kinds());
         self.faults.first_drawn_trigger = Some(count + 1);
+        self.faults.profile_of_triggers = Some(profile.clone());
     }
 
     fn all_triggers_met(&self) -> bool {

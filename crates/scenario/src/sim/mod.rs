@@ -1,6 +1,7 @@
 //! [`Sim`]: declares processes, links, faults and invariants, runs them, and returns a [`Report`].
 
 mod aliases;
+mod audit;
 mod budget;
 #[cfg(test)]
 mod choices_tests;
@@ -134,6 +135,7 @@ pub struct Sim {
     hooks: Rc<RunHooks>,
     config: SimConfig,
     extras: Extras,
+    audit: audit::AuditState,
     race_traits: crate::races::Traits,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
@@ -217,6 +219,7 @@ impl Sim {
             hooks,
             config,
             extras: Extras::default(),
+            audit: audit::AuditState::default(),
             race_traits: crate::races::Traits::default(),
             observed: vec![],
             faults: faults::Faults::default(),

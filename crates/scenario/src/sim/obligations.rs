@@ -60,6 +60,7 @@ impl Sim {
             run: _,
             config: _,
             extras: _,
+            audit: _,
             race_traits: _,
             observed: _,
             zones: _,
@@ -130,7 +131,9 @@ impl Sim {
         }
         self.record_random_kinds(ledger, faults, drawn);
         // A given plan replaces the random faults.
-        if self.faults.has_random() && (has_hit || self.given_plan().is_none()) {
+        if self.faults.has_random()
+            && (has_hit || self.given_plan().is_none() && !self.config.search.skips_random_faults)
+        {
             ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
                 let why = match drawn {
                     0 => "none was drawn; choose a shorter `every`, or let more processes fail",

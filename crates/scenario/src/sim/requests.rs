@@ -15,10 +15,17 @@ pub type Inspector = Box<dyn FnOnce(&mut Sim, Inspection, BTreeSet<(u32, StreamI
 /// The period in which a search can add a fault.
 #[derive(Debug, Default)]
 pub(super) struct Period {
+    pub(super) begun_at: Time,
     first_write: u64,
     begins_with_triggers: bool,
     /// Its end, and the numbers of the writes and of the listed suspensions by then.
     end: Option<(Time, u64, usize)>,
+}
+
+impl Period {
+    pub(super) fn ended_at(&self) -> Option<Time> {
+        self.end.map(|(at, ..)| at)
+    }
 }
 
 fn waits_for_request(fault: &PlannedFault) -> bool {
@@ -28,7 +35,7 @@ fn waits_for_request(fault: &PlannedFault) -> bool {
 impl SimConfig {
     /// Returns whether these settings need the tap, whatever the test declares.
     pub(super) fn needs_tap(&self) -> bool {
-        self.search.lists_requests || self.plan.iter().flatten().any(waits_for_request)
+        self.search.lists_requests || self.search.audit.is_some() || self.plan.iter().flatten().any(waits_for_request)
     }
 }
 
@@ -59,7 +66,8 @@ impl Sim {
 
     /// Begins the period, because faults are armed now.
     pub(super) fn begin_period(&mut self, begins_with_triggers: bool) {
-        self.faults.period = Period { first_write: self.count_writes(), begins_with_triggers, end: None };
+        self.faults.period =
+            Period { begun_at: self.now(), first_write: self.count_writes(), begins_with_triggers, end: None };
         let is_first_of_search = self.config.search.lists_requests && !self.has_searched_fault();
         if is_first_of_search || self.run.world.borrow().core.trace.locates() {
             self.run.suspensions.borrow_mut().begin_list();
@@ -91,7 +99,7 @@ impl Sim {
         }
         let mut injector = self.hooks.injector.borrow_mut();
         let exchanges = std::mem::take(&mut injector.read_requests(&mut self.run.world.borrow_mut()).exchanges);
-        let Period { first_write, begins_with_triggers, end } = self.faults.period;
+        let Period { first_write, begins_with_triggers, end, .. } = self.faults.period;
         let (_, writes, suspended) = end.unwrap_or((Time::MAX, u64::MAX, suspensions.len()));
         suspensions.truncate(suspended);
         let (fault, disturbed) =
@@ -115,6 +123,7 @@ impl Sim {
             inspected: self.faults.inspected.clone(),
             races: self.take_race_record(),
             remains: self.startup.remains.clone(),
+            ..Listing::default()
         }
     }
 

@@ -193,7 +193,8 @@ impl Sim {
         self.record_disturbances(&mut ledger, &faults);
         let (is_triggered, limits) = (self.is_triggered(&faults), self.fault_limits());
         let surprises = self.surprises();
-        let (roles, listing) = (self.roles(), self.take_listing());
+        let observations = self.take_observations(&faults);
+        let (roles, listing) = (self.roles(), Listing { observations, ..self.take_listing() });
         let (budget, crash_points) = (self.budget_verdict(), self.take_crash_points());
         let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
         executables.stuck = servers.stuck;

@@ -7,14 +7,15 @@ use std::time::{Duration, Instant};
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime;
 use tumult_sim::experiments::Phases;
-use tumult_sim::{Observed, Time, time, trace, verdict};
+use tumult_sim::{Observed, Time, fault, time, trace, verdict};
 
+use super::audit::PassState;
 use super::definition::Client;
 use super::placeholders::Capture;
 use super::read_back::{Finding, WRONG_REPLY};
 use super::request::{Answer, Failed, Reason, send};
 use super::results::{Ended, Results};
-use super::{jobs, verify};
+use super::{audit, jobs, verify};
 
 /// Sends requests until the end of POST. `post` is the duration of POST.
 pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: &Phases, post: Duration) {
@@ -33,6 +34,7 @@ pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: 
     if let Some(effects) = &client.effects {
         jobs::run(effects, results);
     }
+    audit::read_back(client, results);
 }
 
 /// Starts a request at each interval. A client that waited for each answer would send few requests during an outage, and
@@ -44,7 +46,7 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             let attempt = || timed(results, None, time::now(), |given| send(request, 1, given));
             let mut ended = attempt();
             while ended.value.is_err() {
-                record(results, ended);
+                record(results, ended, None);
                 thread::sleep(every);
                 ended = attempt();
             }
@@ -57,15 +59,18 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let mut next = Instant::now() + every / 2;
     while !results.read(|results| results.is_over) {
         thread::sleep(next.saturating_duration_since(Instant::now()));
-        next = next.max(Instant::now()) + every;
+        next = next.max(Instant::now()) + every / fault::load_factor();
+        audit::log_in_again(client, results);
         let (number, begun, results) = (results.read(|results| results.begun + 1), time::now(), results.clone());
         results.update(|results| {
             results.begun = number;
             results.waiting.insert(number, begun);
         });
         thread::spawn(move || {
-            let flow = |given: &[_]| client.request.send(number, given).inspect_err(|it| judge(&results, number, it));
-            record(&results, timed(&results, Some(number), begun, flow));
+            let mut pass = results.read(|results| PassState::new(number, &results.captures));
+            let flow = |_: &[_]| client.request.send(&mut pass).inspect_err(|it| judge(&results, number, it));
+            let ended = timed(&results, Some(number), begun, flow);
+            record(&results, ended, Some(pass));
         });
     }
 }
@@ -97,13 +102,14 @@ fn timed(
     Ended { number, begun, at, took, captures, value: answer.map(|answer| answer.text).map_err(|failed| failed.text) }
 }
 
-fn record(results: &Observed<Results>, ended: Ended) {
+fn record(results: &Observed<Results>, ended: Ended, pass: Option<PassState>) {
     let client = results.read(|results| results.client);
     let count = if client.writes() && ended.number.is_some() { verdict::record_write } else { verdict::record_read };
     count(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
     results.update(|results| {
         if let Some(number) = ended.number {
             results.waiting.remove(&number);
+            results.audit.passes.extend(pass.map(|pass| (number, pass)));
         }
         // The time is read again, because the list must be sorted by it.
         results.ended.push(Ended { at: time::now(), ..ended });

@@ -17,7 +17,7 @@ use super::results::{Recent, Results};
 use super::surprises::{self, AS_PLANNED};
 use super::system::{self, planned_faults};
 use super::values::Span;
-use super::{client, consistency, read_back};
+use super::{audit, client, consistency, read_back};
 
 /// Declares and runs the experiment. The run fails if a hypothesis or a `verify` does not hold, or at a
 /// surprise.
@@ -55,6 +55,8 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     x.at_end(AS_PLANNED, &unplanned);
 
     run_with_epilogue(x, |sim| {
+        let audited: Vec<_> = clients.values().filter(|_| first.get().is_none()).collect();
+        audit::await_recovery(sim, definition, &audited);
         for results in clients.values() {
             results.update(|results| results.is_over = true);
         }
@@ -70,6 +72,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         while others.iter().any(|name| sim.is_running(sim.process_named(name)))
             && sim.advance_to(sim.now() + post / read_back::STEPS)
         {}
+        audit::collect(sim, &audited);
         let found = surprises::forbidden(sim, definition);
         unplanned.update(|lines| *lines = found);
     });

@@ -5,9 +5,10 @@ use std::fmt;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 
+use super::audit::PassState;
 use super::definition::Request;
 use super::placeholders::Capture;
-use super::request::{Answer, Failed, sample_captures, send};
+use super::request::{Answer, Failed, sample_captures};
 
 /// A request, or a list of steps that are sent in order until one fails. Each can use the captures of the earlier ones.
 #[derive(Debug, PartialEq)]
@@ -37,10 +38,9 @@ impl Flow {
         self.0.iter().fold(vec![], |own, step| [sample_captures(step, &[&own, earlier].concat()), own].concat())
     }
 
-    /// Sends the steps, and returns the last answer with the captures of all.
-    pub(super) fn send(&self, number: u64, captures: &[Capture]) -> Result<Answer, Failed> {
-        let start = Answer { captures: captures.to_vec(), ..Answer::default() };
-        (1..).zip(&self.0).try_fold(start, |before, (n, step)| match send(step, number, &before.captures) {
+    /// Sends the steps of a pass, and returns the last answer with the captures of all.
+    pub(super) fn send(&self, pass: &mut PassState) -> Result<Answer, Failed> {
+        (1..).zip(&self.0).try_fold(Answer::default(), |before, (n, step)| match pass.send(step) {
             Ok(answer) => Ok(Answer { silence: before.silence + answer.silence, ..answer }),
             Err(failed) if self.0.len() > 1 => Err(Failed { text: format!("step {n}: {}", failed.text), ..failed }),
             Err(failed) => Err(failed),

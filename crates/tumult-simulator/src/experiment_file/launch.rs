@@ -78,7 +78,7 @@ fn caught(run: impl FnOnce()) -> std::thread::Result<()> {
 
 /// Returns the test that the command line or the token of a replay names.
 fn chosen_test(name: Option<&str>) -> Option<TestKind> {
-    match std::env::var("TUMULT_REPLAY").ok().and_then(|token| token.parse::<Replay>().ok()) {
+    match replay() {
         Some(token) if token.path.ends_with("::prevent") => Some(TestKind::Prevent),
         Some(_) => Some(TestKind::Repro),
         None => [TestKind::Repro, TestKind::Prevent].into_iter().find(|kind| Some(kind.as_str()) == name),
@@ -96,15 +96,23 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
     })
 }
 
-/// Applies `--search requests` or `races`, which replaces the search, the seeds and the random faults of a file.
+/// Applies `--search`, or the search that has made the token of a replay. Except for `auto`, it also replaces the seeds and the
+/// random faults of a file.
 pub(super) fn apply_search(definition: &mut Definition) {
-    let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
     let asked = std::env::var("TUMULT_SEARCH").ok().and_then(|kind| serde_json::from_value(kind.trim().into()).ok());
-    if is_replaceable && asked.is_some() {
-        (definition.search, definition.seeds) = (asked, None);
-        definition.max_faults.take_if(|_| asked == Some(Search::Races));
+    let asked = replay().filter(|token| token.is_of_auto).map(|_| Search::Auto).or(asked);
+    let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
+    let Some(search) = asked.filter(|_| is_replaceable) else { return };
+    definition.search = Some(search);
+    definition.max_faults.take_if(|_| search != Search::Requests);
+    if search != Search::Auto {
+        definition.seeds = None;
         definition.spare.0.extend(definition.random_faults.take().into_iter().flat_map(|random| random.spare.0));
     }
+}
+
+fn replay() -> Option<Replay> {
+    std::env::var("TUMULT_REPLAY").ok()?.parse().ok()
 }
 
 fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl {
@@ -123,6 +131,7 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
             .map(|search| match search {
                 Search::Requests => &*format!("requests, max_faults = {}", definition.max_faults.unwrap_or(1)).leak(),
                 Search::Races => "races",
+                Search::Auto => "auto",
             })),
         isolated: false,
         checked: false,

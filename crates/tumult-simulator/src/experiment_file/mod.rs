@@ -13,11 +13,13 @@
 //! | `client`, `flow`, `request`, `tcp`, `login`, `session`, `results` | the processes of workloads and probes, their requests, and the answers |
 //! | `quoting` | encodes the values that one request captures for the next |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
+//! | `audit` | records the flows for the checks of `search = "auto"` |
 //! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
 //! | `missing` | names the real files and variables that a machine lacks |
 //!
 //! *Must never* ignore a key, or pass an experiment that has checked nothing.
 
+mod audit;
 mod check;
 mod client;
 mod consistency;

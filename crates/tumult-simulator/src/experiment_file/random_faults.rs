@@ -51,9 +51,9 @@ impl Default for RandomFaults {
 
 /// Returns the kinds that a file can draw. The others need a setting that only a planned fault has.
 fn drawable() -> impl Iterator<Item = FaultKind> {
-    use FaultKind::{Disconnect, LoseMessage, PowerCycle, Race, Reject, Rollback, Upgrade, Withhold};
+    use FaultKind::{Disconnect, LoseMessage, PowerCycle, Race, Reject, Rollback, Surge, Upgrade, Withhold};
     let is_usable = |kind: &FaultKind| {
-        ![Upgrade, Rollback, LoseMessage, PowerCycle, Disconnect, Reject, Withhold, Race].contains(kind)
+        ![Upgrade, Rollback, LoseMessage, PowerCycle, Disconnect, Reject, Withhold, Race, Surge].contains(kind)
     };
     FaultKind::ALL.into_iter().filter(move |kind| is_usable(kind) && why_unusable(*kind).is_none())
 }

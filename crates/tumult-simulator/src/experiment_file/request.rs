@@ -81,8 +81,7 @@ pub(super) fn send_in(
     number: u64,
     captures: &[Capture],
 ) -> Result<Answer, Failed> {
-    let machines = request.machines.0.iter().map(String::as_str);
-    let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
+    let mut machines = machines(request, number);
     let mut attempts_left = request.attempts();
     loop {
         let deadline = Instant::now() + request.timeout.0;
@@ -141,6 +140,41 @@ fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>,
     Ok(Some(Regex::new(&values.encode(expect, Place::Pattern)?).map_err(invalid)?))
 }
 
+/// Sends a request once. Returns the whole answer, and whether it has the expected text.
+pub(super) fn fetch(request: &Request, number: u64, captures: &[Capture]) -> Result<(String, bool), Failed> {
+    let values = Placeholders { machine: machines(request, number).next(), number: Some(number), captures };
+    let (pattern, deadline) = (pattern(request, values)?, Instant::now() + request.timeout.0);
+    let Answer { text, .. } = exchange(&mut Session::default(), request, values, pattern.as_ref(), deadline)?;
+    let is_expected = pattern.is_none_or(|pattern| pattern.is_match(&text));
+    Ok((text, is_expected))
+}
+
+/// Returns the machines for the attempts of the request with this number.
+fn machines(request: &Request, number: u64) -> impl Iterator<Item = &str> {
+    let all = &request.machines.0;
+    all.iter().map(String::as_str).cycle().skip((number - 1) as usize % all.len().max(1))
+}
+
+/// Returns the whole answer. Over TCP, it ends when it matches the `pattern`.
+fn exchange(
+    session: &mut Session,
+    request: &Request,
+    values: Placeholders<'_>,
+    pattern: Option<&Regex>,
+    deadline: Instant,
+) -> Result<Answer, Failed> {
+    let whole = |text| Answer { text, ..Answer::default() };
+    Ok(match (&request.http, &request.tcp, &request.command) {
+        (Some(url), ..) => by_http(request, url, values)?,
+        (_, Some(address), _) => {
+            let sent = values.data(request.send.as_deref().unwrap_or_default(), None)?;
+            tcp::ask(&values.fill(address), &sent, pattern, deadline)?
+        }
+        (.., Some(command)) => whole(by_command(&values.command(&command.0)?, &request.needs, deadline)?),
+        _ => whole(session.ask(request, values)?),
+    })
+}
+
 fn attempt(
     session: &mut Session,
     request: &Request,
@@ -148,16 +182,7 @@ fn attempt(
     deadline: Instant,
 ) -> Result<Answer, Failed> {
     let pattern = pattern(request, values)?;
-    let whole = |text| Answer { text, ..Answer::default() };
-    let Answer { text, silence, may_be_cut_off, .. } = match (&request.http, &request.tcp, &request.command) {
-        (Some(url), ..) => by_http(request, url, values)?,
-        (_, Some(address), _) => {
-            let sent = values.data(request.send.as_deref().unwrap_or_default(), None)?;
-            tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline)?
-        }
-        (.., Some(command)) => whole(by_command(&values.command(&command.0)?, &request.needs, deadline)?),
-        _ => whole(session.ask(request, values)?),
-    };
+    let Answer { text, silence, may_be_cut_off, .. } = exchange(session, request, values, pattern.as_ref(), deadline)?;
     let reason = if may_be_cut_off { Reason::Other } else { Reason::Mismatch };
     let mismatch = |it: &Regex| Failed { reason, text: format!("no `{it}` in {}", quoted(&text)) };
     let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| mismatch(it))).transpose()?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tumult_sim::Time;
 
+use super::audit;
 use super::definition::Client;
 use super::placeholders::Capture;
 use super::read_back::ReadBack;
@@ -22,6 +23,7 @@ pub(super) struct Results {
     /// Whether all checks of hypotheses are over, so that no further request is needed.
     pub(super) is_over: bool,
     pub(super) read_back: ReadBack,
+    pub(super) audit: audit::Record,
     /// The named groups of the setup.
     pub(super) captures: Vec<Capture>,
 }
@@ -61,7 +63,16 @@ impl Window {
 impl Results {
     pub(super) fn new(client: &'static Client) -> Self {
         let (waiting, read_back) = (BTreeMap::new(), ReadBack::default());
-        Self { client, begun: 0, waiting, ended: vec![], is_over: false, read_back, captures: vec![] }
+        Self {
+            client,
+            begun: 0,
+            waiting,
+            ended: vec![],
+            is_over: false,
+            read_back,
+            audit: audit::Record::default(),
+            captures: vec![],
+        }
     }
 
     /// Returns the requests of a window, or `None` while one of them waits.

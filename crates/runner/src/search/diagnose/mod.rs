@@ -9,7 +9,7 @@ use super::artifacts;
 use super::confirm::Replays;
 use super::course::{describe_causes, describe_race, fails_in_set_up};
 use super::determinism::DeterminismCheck;
-use super::exhaust::TrafficSearch;
+use super::exhaust::SearchKind;
 use super::explain::source::{self, Source};
 use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
@@ -83,7 +83,7 @@ pub(super) struct Diagnosis<'a> {
     pub(super) determinism: &'a DeterminismCheck<'a>,
     pub(super) cases: &'a Cases,
     /// The search of requests or races that has found the case.
-    pub(super) traffic: Option<TrafficSearch>,
+    pub(super) kind: Option<SearchKind>,
     /// Makes the further cases; by default from their seeds alone.
     pub(super) further: Option<CaseOf<'a>>,
     pub(super) warnings: &'a [String],
@@ -178,7 +178,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
-            suspects_advice: suspects::advice(self.determinism.subject, self.cases, self.traffic)
+            suspects_advice: suspects::advice(self.determinism.subject, self.cases, self.kind)
                 .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,
@@ -392,9 +392,20 @@ pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
 }
 
 fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
-    let SearchOptions { redraws, keeps_start_up, disk, realism, must_pass, test, .. } = config.search.clone();
-    let search =
-        SearchOptions { style, redraws, keeps_start_up, disk, realism, must_pass, test, ..SearchOptions::default() };
+    let SearchOptions { redraws, keeps_start_up, disk, realism, must_pass, test, site, audit, .. } =
+        config.search.clone();
+    let search = SearchOptions {
+        style,
+        redraws,
+        keeps_start_up,
+        disk,
+        realism,
+        must_pass,
+        test,
+        site,
+        audit,
+        ..SearchOptions::default()
+    };
     SimConfig { plan, search, ..config.clone() }
 }
 

@@ -15,23 +15,26 @@ pub(in crate::search) struct Bounds {
     pub(in crate::search) losses_until: Option<Duration>,
     /// Number of states at each crash point, in a search of these.
     pub(in crate::search) crash_states: Option<u32>,
-    pub(in crate::search) traffic: Option<TrafficSearch>,
+    pub(in crate::search) kind: Option<SearchKind>,
 }
 
-/// The searches that derive their cases from the requests of one run.
+/// The searches that derive their cases from one undisturbed run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TrafficSearch {
+pub(crate) enum SearchKind {
+    /// Divides its time among all others.
+    Auto,
     Requests,
     Races,
 }
 
-impl TrafficSearch {
+impl SearchKind {
     pub(in crate::search) fn named(name: &str) -> Option<Self> {
-        [Self::Requests, Self::Races].into_iter().find(|search| search.name() == name)
+        [Self::Auto, Self::Requests, Self::Races].into_iter().find(|search| search.name() == name)
     }
 
     pub(in crate::search) const fn name(self) -> &'static str {
         match self {
+            Self::Auto => "auto",
             Self::Requests => "requests",
             Self::Races => "races",
         }
@@ -56,7 +59,7 @@ impl Bounds {
         let bounds =
             env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))?;
         // `TUMULT_SEARCH` replaces only a search of seeds. Any other one makes the faults of its test.
-        Ok(Self { traffic: bounds.traffic.or(env.traffic.filter(|_| !bounds.is_exhaustive())), ..bounds })
+        Ok(Self { kind: bounds.kind.or(env.kind.filter(|_| !bounds.is_exhaustive())), ..bounds })
     }
 
     fn of_crash_points(crash_states: Option<u32>) -> Self {
@@ -65,7 +68,11 @@ impl Bounds {
 
     /// Returns whether the search runs plans, crash points or requests instead of seeds.
     pub(in crate::search) const fn is_exhaustive(self) -> bool {
-        self.faults.is_some() || self.crash_states.is_some() || self.traffic.is_some()
+        self.faults.is_some() || self.crash_states.is_some() || self.kind.is_some()
+    }
+
+    pub(in crate::search) fn is_auto(self) -> bool {
+        self.kind == Some(SearchKind::Auto)
     }
 
     /// Returns the bounds that a test declares as its kind of search: `max_faults = 2, losses_until = 300ms`.
@@ -75,7 +82,7 @@ impl Bounds {
     fn of(decl: &TestDecl) -> Result<Self, Error> {
         let mut bounds = Self::default();
         for bound in decl.search.unwrap_or_default().split(", ") {
-            bounds.traffic = bounds.traffic.or(TrafficSearch::named(bound));
+            bounds.kind = bounds.kind.or(SearchKind::named(bound));
             let Some((key, value)) = bound.split_once(" = ") else { continue };
             let error = |fix: String| Error::new(Kind::Environment, format!("read `{bound}`: {fix}"));
             let number = || value.parse().map_err(|_| error("expected a small integer".to_owned()));
@@ -102,13 +109,14 @@ impl Bounds {
     /// crash states.
     #[track_caller]
     pub(in crate::search) fn checked(self) -> Option<CompleteBounds> {
-        if self.traffic == Some(TrafficSearch::Races) {
+        if let Some(kind @ (SearchKind::Auto | SearchKind::Races)) = self.kind {
             assert!(
                 matches!(self, Self { faults: None, crashes: None, losses_until: None, crash_states: None, .. }),
-                "failed to search: a race search has no limits such as `max_faults`; remove them"
+                "failed to search: the search `{}` has no limits such as `max_faults`; remove them",
+                kind.name()
             );
         }
-        if self.traffic.is_some() {
+        if self.kind.is_some() {
             assert!(
                 matches!(
                     self,
@@ -178,7 +186,7 @@ impl Search {
     ///
     /// With [`max_faults(2)`](Self::max_faults), a search that has passed adds a second fault during each recovery.
     pub fn requests(mut self) -> Self {
-        self.bounds.traffic = Some(TrafficSearch::Requests);
+        self.bounds.kind = Some(SearchKind::Requests);
         self
     }
 
@@ -188,11 +196,21 @@ impl Search {
     /// background work that touches the same data. It also starts a second instance of each server that writes during its
     /// startup. It fails for an outcome that neither serial order gives, such as a lost update, so the test needs no checks.
     pub fn races(mut self) -> Self {
-        self.bounds.traffic = Some(TrafficSearch::Races);
+        self.bounds.kind = Some(SearchKind::Races);
         self
     }
 
-    /// Stops a search of [requests](Self::requests) or [races](Self::races) at its first failure, instead of looking for additional causes.
+    /// Divides the [time](Self::time) among all searches that apply, and reports the distinct failure modes.
+    ///
+    /// Besides the test's own checks, it compares each run with an undisturbed one: servers must start again, requests must
+    /// succeed again, and an acknowledged request must have its usual effects. Without a time limit, it ends after ten minutes,
+    /// or when it has tried each directed case and as many random ones as the test has [seeds](Self::seeds).
+    pub fn auto(mut self) -> Self {
+        self.bounds.kind = Some(SearchKind::Auto);
+        self
+    }
+
+    /// Stops [`auto`](Self::auto), or a search of [requests](Self::requests) or [races](Self::races), at its first failure.
     pub fn fail_fast(mut self) -> Self {
         self.after_failure = None;
         self
@@ -273,7 +291,7 @@ mod tests {
             let env = Environment::from_lookup(&|name| (name == "TUMULT_SEARCH").then(|| asked.into())).unwrap();
             Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env)
                 .unwrap()
-                .traffic
+                .kind
                 .is_some()
         };
         assert!(has_requests("rates", "requests") && has_requests("requests", "seeds"));

@@ -6,6 +6,7 @@ use crate::search::subject::Subject;
 use crate::search::token::Token;
 use tumult_base::fixed_words;
 use tumult_runtime::runtime::plain_test::TestFailure;
+use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::SimConfig;
 
 /// The failures with one location and one message.
@@ -26,8 +27,7 @@ impl CausedFailure {
     pub(super) fn of(failure: TestFailure, subject: &Subject, config: &SimConfig) -> Self {
         let fault = config.plan.iter().flatten().last().expect("the search has added a fault");
         let token = Token { is_unexplained: true, must_pass: true, ..Token::of(&subject.id, config) };
-        let trigger = fault.to_string()[fault.id.len()..].trim().to_owned();
-        Self { failure, faults: 1, trigger, replay: subject.command(&token) }
+        Self { failure, faults: 1, trigger: trigger_of(fault), replay: subject.command(&token) }
     }
 
     /// Joins the failures that differ only in their values, and puts the most interesting first.
@@ -42,6 +42,11 @@ impl CausedFailure {
         groups.sort_by_key(|group| group.failure.kind);
         groups
     }
+}
+
+/// Returns a fault without its ID, as a test would declare it.
+pub(super) fn trigger_of(fault: &PlannedFault) -> String {
+    fault.to_string()[fault.id.len()..].trim().to_owned()
 }
 
 pub(super) fn are_alike(one: &TestFailure, other: &TestFailure) -> bool {

@@ -71,9 +71,38 @@ impl fmt::Display for CrashStates {
 }
 
 /// A crash point of the start-up, or a later one.
-struct Point {
-    at: CrashPoint,
-    is_of_start_up: bool,
+pub(super) struct Point {
+    pub(super) at: CrashPoint,
+    pub(super) is_of_start_up: bool,
+}
+
+impl Point {
+    /// Takes the points of a run, those of its start-up last.
+    ///
+    /// # Errors
+    /// Returns the name of a process whose disk changes in no time.
+    pub(super) fn take_all(run: &mut RunOutcome) -> Result<Vec<Self>, String> {
+        let found = run.crash_points.take().unwrap_or_default();
+        if let Some(process) = found.instant_disk {
+            return Err(run.process_names[process as usize].clone());
+        }
+        let of_start_up = run.start_up_points.drain(..).map(|at| Self { at, is_of_start_up: true });
+        Ok(found.points.into_iter().map(|at| Self { at, is_of_start_up: false }).chain(of_start_up).collect())
+    }
+
+    /// Adds the loss of these parts to the settings of a run whose startup has ended at `ready_at`.
+    pub(super) fn config_of(&self, (config, ready_at): (&SimConfig, Time), names: &[String], lost: Lost) -> SimConfig {
+        let (process, moment) = (&names[self.at.process as usize], self.at.moment);
+        let what = What::PowerCycle(process.clone(), lost);
+        if !self.is_of_start_up {
+            return with_fault(config, (process, moment), what, None);
+        }
+        let when = When::At(moment.time().expect("a start-up outlasts the ends of its processes"));
+        let cycle = PlannedFault { id: START_UP_CYCLE.into(), when, what, lasts: None };
+        let declared = config.plan.iter().flatten().map(|fault| since_start_up(fault, ready_at));
+        let plan = Plan::try_from([cycle].into_iter().chain(declared).collect::<Vec<_>>());
+        SimConfig { plan: Some(plan.expect("only this search uses IDs that begin with `e`")), ..config.clone() }
+    }
 }
 
 /// Everything that the runs of a search of crash points have in common.
@@ -140,17 +169,13 @@ pub(super) const fn is_tried_late(point: &CrashPoint) -> bool {
 /// Returns the crash points of a run, in the order in which they are tried.
 #[track_caller]
 fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
-    let found = run.crash_points.take().unwrap_or_default();
-    if let Some(process) = found.instant_disk {
-        panic!(
-            "failed to search crash points: changes of the disk of `{}` take no time, so no power loss can separate them; \
-             give its writes and syncs a duration",
-            run.process_names[process as usize]
-        );
-    }
-    let of_start_up = run.start_up_points.drain(..).map(|at| Point { at, is_of_start_up: true });
-    let later = found.points.into_iter().map(|at| Point { at, is_of_start_up: false });
-    let mut points: Vec<Point> = later.chain(of_start_up).collect();
+    let mut points = match Point::take_all(run) {
+        Ok(points) => points,
+        Err(name) => panic!(
+            "failed to search crash points: changes of the disk of `{name}` take no time, so no power loss can separate \
+             them; give its writes and syncs a duration"
+        ),
+    };
     assert!(
         !points.is_empty(),
         "failed to search crash points: no process changes its disk while a fault can occur; use a workload that writes files"
@@ -162,16 +187,7 @@ fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
 impl CrashSearch<'_> {
     /// Returns the settings of the run that loses these parts at a point.
     fn config_of(&self, point: &Point, lost: Lost) -> SimConfig {
-        let (process, moment) = (&self.process_names[point.at.process as usize], point.at.moment);
-        let what = What::PowerCycle(process.clone(), lost);
-        if !point.is_of_start_up {
-            return with_fault(&self.config, (process, moment), what, None);
-        }
-        let when = When::At(moment.time().expect("a start-up outlasts the ends of its processes"));
-        let cycle = PlannedFault { id: START_UP_CYCLE.into(), when, what, lasts: None };
-        let declared = self.config.plan.iter().flatten().map(|fault| since_start_up(fault, self.ready_at));
-        let plan = Plan::try_from([cycle].into_iter().chain(declared).collect::<Vec<_>>());
-        SimConfig { plan: Some(plan.expect("only this search uses IDs that begin with `e`")), ..self.config.clone() }
+        point.config_of((&self.config, self.ready_at), &self.process_names, lost)
     }
 
     /// Replaces a run that has failed by the one with the smallest loss that fails in the same way, and describes that loss.

@@ -9,11 +9,13 @@
 //! symmetric processes are tried once ([`symmetry`]).
 //!
 //! A search of crash points ([`crash_points`]) has the same plain runs, each with one power cycle. `crash_causes` continues it
-//! after a failure. A search of [`requests`] has other points and faults, and shares the [`walk`] over them.
+//! after a failure. A search of [`requests`] has other points and faults, and shares the [`walk`] over them. [`auto`] divides its
+//! time among the cases of these searches.
 //!
 //! *Must never* report that no counterexample exists if a plan was left out, except for those that an interrupted search
 //! of the same test program has run ([`progress`]).
 
+mod auto;
 mod bounds;
 mod caused_failure;
 #[cfg(feature = "executables")]
@@ -34,15 +36,15 @@ use super::main_loop::RunDigest;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
-pub(crate) use bounds::TrafficSearch;
+pub(crate) use bounds::SearchKind;
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
 use progress::Progress;
+pub(super) use requests::{Auditor, Comparison, HALF_STARTED, Races, Restarts, audit, describe_disturbances};
 pub use requests::{
     CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
 };
-pub(super) use requests::{Comparison, HALF_STARTED, Races, Restarts, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;

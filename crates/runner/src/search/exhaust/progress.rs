@@ -10,8 +10,10 @@ use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::secrets::masked_json;
 use tumult_base::stable_hash;
 use tumult_journal::atomic_file;
 use tumult_runtime::runtime::executables::PROCESSOR;
@@ -23,13 +25,10 @@ const FILE: &str = "exhaustive.progress";
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The contents of the file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Saved {
+#[derive(Debug, Serialize, Deserialize)]
+struct Saved<T> {
     identity: String,
-    /// The plans with this many faults are being run.
-    faults: u32,
-    /// Number of those that have passed, in their order.
-    passed: usize,
+    state: T,
 }
 
 /// The progress of one search.
@@ -64,18 +63,35 @@ impl Progress {
 
     /// Returns how many of `total` plans with this many faults an interrupted search has run.
     pub(super) fn resume(&self, faults: u32, total: usize) -> usize {
-        let Some(text) = self.path.as_ref().and_then(|path| fs::read_to_string(path).ok()) else { return 0 };
-        let saved = serde_json::from_str::<Saved>(&text).ok();
-        let saved = saved.filter(|s| s.identity == self.identity && s.faults == faults && s.passed <= total);
-        if let Some(Saved { passed, .. }) = saved {
-            eprintln!("note: continuing an interrupted search: {passed} of {total} {} have passed already", self.unit);
-            return passed;
+        let saved = self.load::<(u32, usize)>().filter(|(round, passed)| *round == faults && *passed <= total);
+        let Some((_, passed)) = saved else { return 0 };
+        eprintln!("note: continuing an interrupted search: {passed} of {total} {} have passed already", self.unit);
+        passed
+    }
+
+    /// Returns the state that an interrupted search has saved.
+    pub(super) fn load<T: DeserializeOwned>(&self) -> Option<T> {
+        let text = fs::read_to_string(self.path.as_ref()?).ok()?;
+        let saved = serde_json::from_str::<Saved<T>>(&text).ok().filter(|saved| saved.identity == self.identity);
+        if saved.is_none() {
+            eprintln!(
+                "note: an interrupted search starts from the beginning, because the test program, its files or the bounds \
+                 have changed since"
+            );
         }
-        eprintln!(
-            "note: an interrupted search starts from the beginning, because the test program, its files or the bounds \
-             have changed since"
-        );
-        0
+        saved.map(|saved| saved.state)
+    }
+
+    /// Saves the state, at most once in each interval, or at once if the search is about to end.
+    pub(super) fn save(&mut self, state: impl Serialize, ends: bool) {
+        let Some(path) = self.path.as_ref().filter(|_| ends || self.updated.elapsed() >= INTERVAL) else { return };
+        self.updated = Instant::now();
+        let json =
+            serde_json::to_string(&Saved { identity: self.identity.clone(), state }).expect("it is serializable");
+        if let Err(error) = atomic_file::replace(path, masked_json(json).as_bytes()) {
+            eprintln!("note: {error}; an interrupted search will start from the beginning");
+            self.path = None;
+        }
     }
 
     /// Shows the progress and saves it, at most once in each interval, or at once if the search is about to `end`.
@@ -91,13 +107,8 @@ impl Progress {
             drop(write!(err, "\r exhaustive: {passed} of {total} {unit} of round {faults} done, {seconds} s \r"));
             self.shown = true;
         }
-        if let Some(path) = self.path.as_ref().filter(|_| saves) {
-            let saved = Saved { identity: self.identity.clone(), faults, passed };
-            let written = atomic_file::replace(path, &serde_json::to_vec(&saved).expect("the value is serializable"));
-            if let Err(error) = written {
-                eprintln!("note: {error}; an interrupted search will start from the beginning");
-                self.path = None;
-            }
+        if saves {
+            self.save((faults, passed), true);
         }
     }
 

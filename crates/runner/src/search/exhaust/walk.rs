@@ -52,6 +52,12 @@ impl Search {
         let config = SimConfig { choices: plain(), ..self.settings_of(runner, self.only_case().0) };
         SimConfig { plan: Some(declared_faults(&runner.run_one(&config, false, Padding::NONE))), ..config }
     }
+
+    /// Returns the settings that an interrupted search must have had, if this one is to continue it.
+    pub(super) fn identity(&self, SimConfig { seed, schedule, search, .. }: &SimConfig) -> String {
+        let options = (search.disk, search.realism, search.must_pass, self.only_case().1);
+        format!("{} {seed} {schedule} {options:?} {:?} {:?}", self.subject.id, self.bounds, self.focus)
+    }
 }
 
 impl<'a> Walk<'a> {
@@ -62,10 +68,7 @@ impl<'a> Walk<'a> {
         unit: &'static str,
         begun: Instant,
     ) -> Self {
-        let (SimConfig { seed, schedule, .. }, models) = (config, (config.search.disk, config.search.realism));
-        let identity =
-            format!("{} {seed} {schedule} {models:?} {:?} {:?}", search.subject.id, search.bounds, search.focus);
-        let progress = Progress::new(search.folder.as_deref(), &identity, &first, unit, begun);
+        let progress = Progress::new(search.folder.as_deref(), &search.identity(config), &first, unit, begun);
         let digests = vec![(0, search.digest(0, config, first))];
         Self {
             search,

@@ -5,7 +5,7 @@
 
 use super::branches;
 use crate::report::{Suspect, Suspects};
-use crate::search::exhaust::TrafficSearch;
+use crate::search::exhaust::SearchKind;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
@@ -102,11 +102,11 @@ pub(in crate::search) fn suspects(
 }
 
 /// Returns the line of SUSPECT for a build without instrumentation: the command that searches with it.
-pub(in crate::search) fn advice(subject: &Subject, cases: &Cases, traffic: Option<TrafficSearch>) -> Option<String> {
+pub(in crate::search) fn advice(subject: &Subject, cases: &Cases, kind: Option<SearchKind>) -> Option<String> {
     let is_possible = cfg!(all(target_os = "linux", target_arch = "x86_64")) && !subject.is_instrumented();
     let search = subject.search_command().filter(|_| is_possible)?;
-    let extent = match (traffic, cases) {
-        (Some(traffic), _) => format!(" --search {}", traffic.name()),
+    let extent = match (kind, cases) {
+        (Some(kind), _) => format!(" --search {}", kind.name()),
         (None, Cases::Numbered { total, .. }) => format!(" --seeds {total}"),
         (None, Cases::Given(_)) => String::new(),
     };

@@ -53,8 +53,9 @@ impl Isolator {
     /// Makes a run that may continue from a snapshot, and may take one.
     pub(super) fn run_with_snapshots(&self, config: &SimConfig, request: RunRequest) -> Result<RunOutcome, String> {
         let (wanted, shares_servers) = (self.snapshots().wanted_by(config), config.search.test.is_some());
-        let (mut worker, mut lineage) =
-            self.worker(Some(config), shares_servers || wanted == Some(Wanted::SharedStart))?;
+        // The parts of `auto` take turns, and some have startups of their own.
+        let keeps_start = shares_servers || wanted == Some(Wanted::SharedStart) || config.search.site.is_some();
+        let (mut worker, mut lineage) = self.worker(Some(config), keeps_start)?;
         let from = lineage.latest_for(config).map(|(_, slot)| slot);
         let wanted = if shares_servers && from.is_none() { Some(Wanted::Within(Position::SERVERS)) } else { wanted };
         let ((into, freed), size_before) = (lineage.vacancy(from), lineage.size());

@@ -158,12 +158,12 @@ impl Regressions {
 }
 
 /// Returns the name of the file of the test `package::crate::module::test`.
-pub(super) fn file_name(test: &str) -> String {
+pub(in crate::search) fn file_name(test: &str) -> String {
     test.split_once("::").map_or(test, |(_package, rest)| rest).replace("::", "__") + ".txt"
 }
 
 /// Decodes a file that people edit: UTF-8 or, with a byte order mark, UTF-16.
-pub(super) fn decoded(bytes: &[u8]) -> io::Result<String> {
+pub(in crate::search) fn decoded(bytes: &[u8]) -> io::Result<String> {
     let utf16 = |word: fn([u8; 2]) -> u16| {
         let words: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| word([pair[0], pair[1]])).collect();
         String::from_utf16(&words).ok()

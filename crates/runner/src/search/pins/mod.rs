@@ -25,6 +25,7 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::sim::SimConfig;
 
 pub use file::Regressions;
+pub(super) use file::{decoded, file_name};
 pub use orphans::orphaned_pins;
 pub(super) use orphans::report_orphans_once;
 pub(super) use situation::Situation;
@@ -50,7 +51,8 @@ impl Search {
     #[track_caller]
     pub(super) fn replay_pinned(&self, runner: &Runner<'_>) -> Result<PassedPins, Box<Found>> {
         let mut passed = PassedPins::default();
-        for (place, token) in &self.pinned {
+        // For a failure mode, `auto` begins with the pins, and continues with the cases like them.
+        for (place, token) in self.pinned.iter().filter(|_| !self.bounds.is_auto() || self.bug.is_none()) {
             let token = Token { test: self.subject.id.clone(), ..token.clone() };
             let alone = Self { pinned: vec![], pinned_at: Some(place.clone()), ..self.clone() };
             let replay = alone.replayed(token.clone()).or_panic();

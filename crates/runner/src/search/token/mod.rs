@@ -29,6 +29,7 @@ use tumult_base::{Choices, ChoicesInternals as _, Error, Kind, Redraw, Seed};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
+use tumult_scenario::audit::Audit;
 use tumult_scenario::fault::{Plan, Style};
 use tumult_scenario::sim::{SearchOptions, SimConfig};
 
@@ -55,6 +56,8 @@ const SITUATION: u64 = 23;
 const REALISM: u64 = 24;
 /// An empty section, which marks a run whose plain test must pass despite the faults of a search.
 const MUST_PASS: u64 = 25;
+const SITE: u64 = 26;
+const AUDIT: u64 = 27;
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -83,6 +86,10 @@ pub(crate) struct Token {
     pub(crate) realism: Option<tumult_kernel::Realism>,
     /// Whether a plain test must pass despite the faults of a search.
     pub(crate) must_pass: bool,
+    /// The place of its fault, if the search `auto` has made the run.
+    pub(crate) site: Option<String>,
+    /// Set if the run is compared with an undisturbed one.
+    pub(crate) audit: Option<Audit>,
     /// The trace hash of the run from which the token was made.
     pub(crate) trace: Option<TraceHash>,
     /// The executables and libraries of that run.
@@ -111,6 +118,8 @@ impl Token {
             disk: None,
             realism: None,
             must_pass: false,
+            site: None,
+            audit: None,
             trace: None,
             files: FileHashes::default(),
             situation: None,
@@ -137,7 +146,7 @@ impl Token {
             _ => None,
         };
         let (choices, redraws) = (config.choices.clone(), config.search.redraws.clone());
-        let SearchOptions { keeps_start_up, disk, realism, must_pass, .. } = config.search;
+        let SearchOptions { keeps_start_up, disk, realism, must_pass, audit, .. } = config.search;
         Self {
             plan,
             rate,
@@ -147,6 +156,8 @@ impl Token {
             disk,
             realism,
             must_pass,
+            site: config.search.site.clone(),
+            audit,
             ..Self::new(test, config.seed, config.schedule)
         }
     }
@@ -154,7 +165,7 @@ impl Token {
     /// Returns whether both tokens identify the same run, regardless of the version that made them and of the trace.
     pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         let run = |t: &Self| (t.test.clone(), t.seed, t.plan.clone(), t.rate, t.schedule, t.choices.clone());
-        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism, t.must_pass);
+        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism, t.must_pass, t.audit);
         run(self) == run(other) && options(self) == options(other)
     }
 
@@ -177,6 +188,8 @@ impl Token {
             disk,
             realism: self.realism,
             must_pass: self.must_pass,
+            site: self.site.clone(),
+            audit: self.audit,
             ..config.search.clone()
         };
         Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
@@ -238,6 +251,8 @@ impl fmt::Display for Token {
             (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
             (REALISM, self.realism.map(|it| it.to_string().into_bytes())),
             (MUST_PASS, self.must_pass.then(Vec::new)),
+            (SITE, self.site.clone().map(String::into_bytes)),
+            (AUDIT, self.audit.map(|it| postcard::to_allocvec(&it).expect("it is serializable"))),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -334,6 +349,8 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             REALISM => token.realism = Some(std::str::from_utf8(bytes).ok()?.parse().ok()?),
             KEEPS_START_UP => token.keeps_start_up = true,
             MUST_PASS => token.must_pass = true,
+            SITE => token.site = Some(std::str::from_utf8(bytes).ok()?.to_owned()),
+            AUDIT => token.audit = Some(postcard::from_bytes(bytes).ok()?),
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),
                 Err(error) => return Some(Err(refused(&error.to_string()))),

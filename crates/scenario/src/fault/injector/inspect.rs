@@ -32,6 +32,7 @@ pub(super) fn uses(world: &mut World, effect: &Effect) -> Option<u64> {
         Effect::Disk(p, change) => world.disks.hit_count(*p, change),
         Effect::Descriptors(p, _) => world.processes.get(*p).descriptors.refused(),
         Effect::SlowThreads(p, _) => world.processes.get(*p).slow_threads.as_ref().map_or(0, |slow| slow.stalls),
+        Effect::Load(p, _) => world.processes.get(*p).load_reads.into(),
         _ => return None,
     })
 }
@@ -54,6 +55,7 @@ pub(super) fn restoring_effect(world: &mut World, effect: &Effect) -> Effect {
         Effect::PressMemory(p, _) => Effect::PressMemory(*p, world.machines.memory(*p).pressed_by(*p)),
         Effect::Descriptors(p, _) => Effect::Descriptors(*p, world.processes.get(*p).descriptors.limit()),
         Effect::SlowThreads(p, _) => Effect::SlowThreads(*p, world.processes.get(*p).longest_stall()),
+        Effect::Load(p, _) => Effect::Load(*p, world.processes.get(*p).load_factor),
         // Only faults change names.
         Effect::Name(name, change) => Effect::Name(*name, change.sound()),
         other => other.clone(),
@@ -122,6 +124,7 @@ impl Injector {
                 | Effect::Revive(p)
                 | Effect::ResetStreams(p)
                 | Effect::SlowThreads(p, _)
+                | Effect::Load(p, _)
                 | Effect::PowerCycle(p, _)
                 | Effect::Descriptors(p, _) => core.contains(*p),
             })

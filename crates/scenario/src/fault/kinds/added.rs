@@ -207,6 +207,23 @@ family! {
         /// Behaves like [`race`](Self::race), but lets the server execute the statement, and holds its commit.
         pub fn race_at_commit(process: ProcessId, rival: Rival) => What::Race(process, rival, true);
     }
+
+    /// Multiplies the load of a client.
+    Surge(process: P, factor: u32) {
+        /// A client sends more requests than usual.
+        kind: Surge = "surge" in State,
+        text: [PROCESS, number()],
+        flaw: |_| (!(2..=1_000).contains(factor)).then_some("a surge multiplies the load by 2 to 1000"),
+        weight: 0,
+        draw: |d| What::Surge(d.target(), 2 + d.below(9) as u32),
+        effects: |m| m.pair(Effect::Load(*process, *factor), Effect::Load(*process, 1)),
+        /// Sets the [`load_factor`](super::load_factor) of a client. The clients of an experiment file follow it by
+        /// themselves.
+        ///
+        /// # Panics
+        /// Panics unless `factor` is between 2 and 1,000.
+        pub fn surge(process: ProcessId, factor: u32);
+    }
 }
 
 /// The number of SIGKILL on Linux.

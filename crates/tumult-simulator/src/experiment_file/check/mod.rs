@@ -24,7 +24,7 @@ const PROCESSES_MAX: usize = 256;
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     check_keys(definition)?;
-    let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`";
+    let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`; `--search auto` needs no check";
     require(definition.has_checks() || definition.has_built_in_checks(), "", reason)
 }
 
@@ -104,7 +104,11 @@ pub(super) fn is_among<'a>(
 fn crash_states(definition: &Definition) -> Result<(), Problem> {
     if definition.crash_states.is_none() {
         let reason = "this key applies only to a crash-point search; add `crash_states`, or remove it";
-        return require(definition.crash_first_start.is_none(), "crash_first_start", reason);
+        return require(
+            definition.crash_first_start.is_none() || definition.search == Some(Search::Auto),
+            "crash_first_start",
+            reason,
+        );
     }
     let reason = "a crash-point search has one seed and no random faults; remove this key, or `crash_states`";
     require(definition.seeds.is_none(), "seeds", reason)?;
@@ -113,9 +117,10 @@ fn crash_states(definition: &Definition) -> Result<(), Problem> {
 
 pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
     let reason = "this search has one seed, and chooses the faults itself; remove this key";
+    let has_one_seed = definition.search != Some(Search::Auto);
     let excluded = [
-        ("seeds", definition.seeds.is_some()),
-        ("random_faults", definition.random_faults.is_some()),
+        ("seeds", has_one_seed && definition.seeds.is_some()),
+        ("random_faults", has_one_seed && definition.random_faults.is_some()),
         ("crash_states", definition.crash_states.is_some()),
     ];
     let is_valid =

@@ -81,9 +81,9 @@ pub(super) struct Definition {
     /// The machine of the plain test whose servers these are, under `test` or `exec`.
     #[serde(skip)]
     pub(super) outer_test: Option<&'static str>,
-    /// The search to run instead of seeds.
+    /// The search to run instead of seeds. `auto` divides its time among all searches, and needs no checks.
     pub(super) search: Option<Search>,
-    /// Restricts a request or race search to these machines, to `startup`, or to the requests with these words.
+    /// Restricts that search to these machines, to `startup`, or to the requests with these words.
     #[serde(default)]
     pub(super) focus: Names,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
@@ -116,6 +116,7 @@ pub(super) struct Definition {
 #[serde(rename_all = "lowercase")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Search {
+    Auto,
     Requests,
     Races,
 }
@@ -167,10 +168,10 @@ impl Definition {
         self.checks_data() || !self.hypotheses.is_empty()
     }
 
-    /// Returns whether it is only about races or interrupted starts. Both bring their own checks.
+    /// Returns whether it has the search `auto`, or is only about races or interrupted starts. All bring their own checks.
     pub(super) fn has_built_in_checks(&self) -> bool {
         let mut faults = self.faults.iter().filter_map(|line| parse_fault(line).ok());
-        self.search.is_some_and(|search| search == Search::Races || self.clients().next().is_none())
+        self.search.is_some_and(|search| search != Search::Requests || self.clients().next().is_none())
             || self.random_faults.is_none()
                 && !self.faults.is_empty()
                 && faults.all(|fault| fault.what.kind() == FaultKind::Race || fault.is_of_startup())

@@ -178,7 +178,7 @@ impl<'a> Census<'a> {
             && (self.failures().filter(is_at_limit).count() as u64) + self.tally.stuck < SLOW_FAILURES_MAX
             && (self.tally.overran == 0 || self.tally.finding().is_none())
             // One seed shows whether the test is a simulation itself, which can make that search.
-            && (self.digests.is_empty() || self.other_search().is_none() && self.search.bounds.traffic.is_none())
+            && (self.digests.is_empty() || self.other_search().is_none() && self.search.bounds.kind.is_none())
     }
 
     /// Returns the variable that asks for another search than that of seeds, which a census cannot make.
@@ -399,8 +399,16 @@ impl<'a> Census<'a> {
         let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
         let counts_runs = self.session.counts_runs();
         let test_failures = found.map_or(&[][..], |found| &found.test_failures);
-        let extras =
-            Extras { verdict: Some(verdict), test_failures, counts_runs, notes: &notes, failure: report, ..judged };
+        let findings = found.and_then(|found| found.findings.as_ref());
+        let extras = Extras {
+            verdict: Some(verdict),
+            test_failures,
+            findings,
+            counts_runs,
+            notes: &notes,
+            failure: report,
+            ..judged
+        };
         let report = report.map(|report| visible(&report.to_string()));
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
         // The command lists the warnings of a search below its table.

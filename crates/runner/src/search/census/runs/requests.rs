@@ -9,7 +9,7 @@ use tumult_scenario::sim::PlannedFaultInternals as _;
 impl Census<'_> {
     /// Returns whether the user has asked for that search.
     pub const fn wants_requests(&self) -> bool {
-        self.search.bounds.traffic.is_some()
+        self.search.bounds.kind.is_some()
     }
 
     /// Makes that search, if the first seed has passed. Returns its finding.

@@ -2,7 +2,7 @@
 
 use super::comparison::{failed_test, is_duplicate};
 use super::disturbances::{Disturbance, Place};
-use crate::search::exhaust::caused_failure::are_alike;
+use crate::search::exhaust::caused_failure::{are_alike, trigger_of};
 use crate::search::main_loop::RunDigest;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
@@ -47,7 +47,7 @@ impl Finding<'_> {
     }
 
     fn triggers(&self) -> impl Iterator<Item = String> {
-        self.steps.iter().map(|(_, it)| format!("  trigger:{}", &it.fault.to_string()[it.fault.id.len()..]))
+        self.steps.iter().map(|(_, it)| format!("  trigger: {}", trigger_of(&it.fault)))
     }
 }
 

@@ -78,7 +78,7 @@ impl Comparison {
     }
 
     /// Keeps the undisturbed run of a search.
-    pub(super) fn remember(&self, config: &SimConfig, run: &RunOutcome) {
+    pub(in crate::search::exhaust) fn remember(&self, config: &SimConfig, run: &RunOutcome) {
         self.usual.lock().unwrap_or_else(PoisonError::into_inner).insert(config.seed, Undisturbed::of(run));
     }
 
@@ -194,7 +194,7 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
 pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
     (config.search.inspection, config.search.inquiry.echo) = (inspection, None);
     (config.search.snapshot, config.search.stop) = (None, None);
-    Runner { comparison: None, races: None, symptoms: None, ..runner.without_deadline() }.run_one(
+    Runner { comparison: None, races: None, auditor: None, symptoms: None, ..runner.without_deadline() }.run_one(
         &config,
         false,
         Padding::NONE,

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::comparison::PLAIN_TEST;
 use super::distinct::{Moment, Request, Requests, describe};
 use super::focus::Focus;
 use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::walk::Trial;
+use crate::search::subject::Subject;
 use tumult_base::Time;
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Rejection;
@@ -23,6 +25,8 @@ const TURNS_MAX: u32 = 64;
 /// A request or a suspension point.
 pub(super) struct Place {
     pub(super) words: String,
+    /// The sender of the request, or the owner of the future.
+    pub(super) process: u32,
     /// The time at which the request is sent.
     pub(super) request_at: Option<Time>,
     pub(super) disturbances: Vec<Disturbance>,
@@ -36,7 +40,8 @@ impl Place {
     pub(super) fn at(requests: &Requests<'_>, request: &Request<'_>, disturbances: Vec<Disturbance>) -> Self {
         let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
         let words = describe(requests.run, request.exchange) + &context;
-        Self { words, request_at: Some(request.exchange.sent), disturbances, follows: None, is_urgent: false }
+        let (process, request_at) = (request.exchange.sender, Some(request.exchange.sent));
+        Self { words, process, request_at, disturbances, follows: None, is_urgent: false }
     }
 }
 
@@ -49,7 +54,7 @@ pub(super) struct Disturbance {
 
 /// The source of the verdict, which decides the faults that are worth a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Oracle {
+pub(in crate::search::exhaust) enum Oracle {
     /// The checks of a Rust test.
     Test,
     /// The clients of an experiment file, which are no part of its system.
@@ -59,12 +64,20 @@ pub(super) enum Oracle {
 }
 
 impl Oracle {
+    pub(in crate::search::exhaust) fn of(subject: &Subject) -> Self {
+        match PLAIN_TEST.get() {
+            Some(test) if !test.has_deployment => Self::Comparison,
+            _ if subject.is_standalone => Self::File,
+            _ => Self::Test,
+        }
+    }
+
     /// Returns whether a process belongs to the system under test.
     pub(super) fn covers(self, run: &RunOutcome, process: u32) -> bool {
         self != Self::File || run.executables.launched.contains(&process)
     }
 
-    pub(super) fn can_stop(self, run: &RunOutcome, process: u32) -> bool {
+    pub(in crate::search::exhaust) fn can_stop(self, run: &RunOutcome, process: u32) -> bool {
         self != Self::Comparison && self.covers(run, process) && run.roles.servers.contains(&process)
     }
 }
@@ -173,6 +186,7 @@ pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> 
             let disturbances = vec![Disturbance { words: "the future is dropped at", fault }];
             places.push(Place {
                 words: format!("`{}`{line}", it.point),
+                process: it.process,
                 request_at: None,
                 disturbances,
                 follows: None,

@@ -1,6 +1,7 @@
 //! [`Focus`]: the machines and the requests to which the user restricts a search.
 
 use crate::search::builder::Search;
+use tumult_base::Time;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::suspensions::Suspension;
 use tumult_scenario::requests::{Exchange, Pattern};
@@ -10,14 +11,14 @@ use tumult_scenario::sim::RunOutcome;
 const STARTUP: &str = "startup";
 
 /// The selected places of one run. Without a restriction, it includes all.
-pub(super) struct Focus<'a> {
+pub(in crate::search::exhaust) struct Focus<'a> {
     run: &'a RunOutcome,
     /// Each part, and whether it selects each request.
     parts: Vec<(&'a str, Vec<bool>)>,
 }
 
 impl<'a> Focus<'a> {
-    pub(super) fn of(search: &'a Search, run: &'a RunOutcome) -> Self {
+    pub(in crate::search::exhaust) fn of(search: &'a Search, run: &'a RunOutcome) -> Self {
         let parts: Vec<&str> = match &search.focus {
             Some(list) => list.split(',').map(str::trim).filter(|part| !part.is_empty()).collect(),
             None => run.listing.focus.iter().map(String::as_str).collect(),
@@ -28,6 +29,19 @@ impl<'a> Focus<'a> {
     /// Returns whether the search covers the exchange with this `index`.
     pub(super) fn includes(&self, index: usize) -> bool {
         self.parts.is_empty() || self.parts.iter().any(|(_, selected)| selected[index])
+    }
+
+    /// Returns whether the search covers what a process does at a time.
+    pub(in crate::search::exhaust) fn includes_moment(&self, process: u32, at: Time) -> bool {
+        let is_startup = at < self.run.executables.ready_at;
+        let is_named = |part: &str| self.run.process_names[process as usize] == part || part == STARTUP && is_startup;
+        self.is_whole()
+            || self.parts.iter().any(|(part, _)| is_named(part))
+            || self.run.listing.handled_by(process, at).is_some_and(|index| self.includes(index))
+    }
+
+    pub(in crate::search::exhaust) const fn is_whole(&self) -> bool {
+        self.parts.is_empty()
     }
 
     pub(super) fn includes_future(&self, suspension: &Suspension) -> bool {

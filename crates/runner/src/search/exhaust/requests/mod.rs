@@ -6,14 +6,16 @@
 //! `comparison` with the undisturbed run adds to its own verdict. The command supplies the check of its `retries`.
 //!
 //! The search of `races` starts from the same requests. It compares the `state` of the servers with that of `references`, and
-//! so does the check of the `remains` of an interrupted start.
+//! so does the check of the `remains` of an interrupted start. The search `auto` adds the faults of `operations`, and the `audit`.
 
+pub(in crate::search) mod audit;
 mod cause_lines;
 mod causes;
 mod comparison;
 mod distinct;
 mod disturbances;
 mod focus;
+mod operations;
 mod order;
 mod races;
 mod references;
@@ -27,24 +29,28 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::End;
+use super::auto::{Case, Survey};
 use super::walk::{Round, Trial, Walk};
 use crate::search::builder::Search;
+use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
+pub(in crate::search) use audit::Auditor;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests, is_starting};
-use disturbances::{Disturbance, LONG, Oracle, Place, add_fault, at_requests, at_suspensions};
-use focus::Focus;
+pub(super) use disturbances::Oracle;
+use disturbances::{Disturbance, LONG, Place, add_fault, at_requests, at_suspensions};
+pub(super) use focus::Focus;
 pub(in crate::search) use races::Races;
 pub(in crate::search) use remains::{HALF_STARTED, Restarts};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
-use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{Time, counted};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
@@ -82,16 +88,23 @@ impl Places {
         }
         config
     }
+
+    /// Returns the faults as cases of `auto`.
+    fn cases(&self, survey: &Survey<'_>, part: Part) -> Vec<Case> {
+        let case = |trial: &Trial| {
+            let (place, it) = self.steps(*trial)[0];
+            let work = survey.work_of(place.process, place.request_at);
+            let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
+            Case::new(part, work, format!("{} {}", it.words, place.words), config)
+        };
+        self.trials.iter().map(case).collect()
+    }
 }
 
 impl Search {
     /// Tries each disturbance at each place.
     pub(in crate::search) fn exhaust_requests(&self, runner: &Runner<'_>, begun: Instant) -> Found {
-        let oracle = match PLAIN_TEST.get() {
-            Some(test) if !test.has_deployment => Oracle::Comparison,
-            _ if self.subject.is_standalone => Oracle::File,
-            _ => Oracle::Test,
-        };
+        let oracle = Oracle::of(&self.subject);
         let mut config = self.plain_settings(runner);
         config.search.lists_requests = true;
         let first = runner.run_one(&config, false, Padding::NONE);
@@ -129,6 +142,16 @@ impl Search {
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)
+    }
+
+    /// Returns the cases that `auto` takes from this search, and those of the daily operation of a service.
+    pub(super) fn request_cases(&self, survey: &Survey<'_>) -> [Vec<Case>; 2] {
+        let (requests, mut of_operations) = (Requests::of(survey.run), Places::default());
+        of_operations.extend(operations::places(&requests, survey));
+        [
+            self.first_places(&requests, survey.oracle).0.cases(survey, Part::Requests),
+            of_operations.cases(survey, Part::Operations),
+        ]
     }
 
     /// Returns the places of the undisturbed run, and describes their extent.
@@ -235,12 +258,10 @@ fn describe_extent(requests: &Requests<'_>, places: &[Place], in_startup: usize,
     let left = |it: &Place| Some(requests.run.listing.ends_at?.saturating_since(it.request_at?));
     let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
     let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
-    let plural = |count: usize| if count == 1 { "" } else { "s" };
     let kinds = [
-        (!places.is_empty()).then(|| {
-            format!("{} distinct request{} ({} in all)", places.len(), plural(places.len()), requests.all.len())
-        }),
-        (in_startup > 0).then(|| format!("{in_startup} request{} of the startup", plural(in_startup))),
+        (!places.is_empty())
+            .then(|| format!("{} ({} in all)", counted(places.len(), "distinct request"), requests.all.len())),
+        (in_startup > 0).then(|| counted(in_startup, "request") + " of the startup"),
         (suspensions > 0).then(|| format!("{suspensions} suspension points")),
     ];
     let parts = [

@@ -37,6 +37,7 @@ pub(super) fn unrecorded(config: &SimConfig) -> SimConfig {
     let search = SearchOptions {
         snapshot: None,
         stop: None,
+        site: None,
         lines: SourceLines::None,
         output_lines: 0,
         ..config.search.clone()

@@ -116,6 +116,7 @@ impl FoundWire {
             crash_states: self.crash_states,
             notes: self.notes,
             test_failures: vec![],
+            findings: None,
             isolated: None,
         }
     }

@@ -28,7 +28,7 @@ pub(super) fn words(request: &Exchange) -> String {
 }
 
 /// Returns the status of a reply; `None` in another protocol.
-pub(super) fn status(reply: &[u8]) -> Option<u16> {
+pub(in crate::search::exhaust::requests) fn status(reply: &[u8]) -> Option<u16> {
     str::from_utf8(reply.strip_prefix(b"HTTP/1.")?.get(2..5)?).ok()?.parse().ok()
 }
 

@@ -7,7 +7,7 @@
 
 mod anomaly;
 mod footprint;
-mod http;
+pub(super) mod http;
 mod judgement;
 mod lines;
 mod outcome;
@@ -28,16 +28,20 @@ use super::focus::Focus;
 use super::references::run_plainly;
 use crate::search::builder::Search;
 use crate::search::exhaust::End;
+use crate::search::exhaust::auto::{Case, Survey};
 use crate::search::exhaust::walk::{Round, Trial, Walk};
+use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
+use lines::describe_pair;
 pub(in crate::search) use staging::Races;
 use tumult_base::judge::Obligation;
+use tumult_base::{Time, counted};
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
-use tumult_scenario::requests::Exchange;
-use tumult_scenario::sim::SimConfig;
+use tumult_scenario::requests::{Exchange, Listing};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
 use units::Origin;
 use workload::Workload;
 
@@ -50,27 +54,55 @@ struct Race {
     fault: PlannedFault,
 }
 
+impl Race {
+    /// Adds it to the settings of a run whose startup has ended at `ready_at`.
+    fn config(&self, undisturbed: &SimConfig, ready_at: Time) -> SimConfig {
+        let mut config = undisturbed.clone();
+        add_fault(&mut config, &self.fault, ready_at);
+        config.search.request_at = Some(self.script.from);
+        config.search.staging.as_mut().expect("requests take turns").script = Ok(self.script.clone());
+        config
+    }
+}
+
 impl Search {
+    /// Returns the races of a run whose requests have taken turns, and records these and further `gaps`.
+    fn survey_races(&self, run: &RunOutcome, gaps: &[String]) -> Vec<Race> {
+        let workload = Workload::of(run);
+        for gap in gaps.iter().chain(&gaps_of(&workload)) {
+            self.state.ledger().miss(Obligation::Comparison, gap, &|| gap.clone());
+        }
+        races_of(&workload, &Focus::of(self, run))
+    }
+
+    /// Returns the cases that `auto` takes from this search.
+    pub(in crate::search::exhaust) fn race_cases(&self, runner: &Runner<'_>, survey: &Survey<'_>) -> Vec<Case> {
+        let Listing { exchanges, observations, races, .. } = &survey.run.listing;
+        if races.traits.command.is_none() && exchanges.iter().all(|it| observations.clients.contains(&it.sender)) {
+            return vec![];
+        }
+        // The serial orders take the place of the undisturbed run.
+        let mut config = survey.config.clone();
+        config.search.audit = None;
+        let (config, gaps) = take_turns(runner, &config);
+        let first = runner.run_one(&config, false, Padding::NONE);
+        let case = |race: Race| {
+            let start = &first.listing.exchanges[race.script.start];
+            let (work, pair) = (survey.work_of(start.sender, Some(start.sent)), describe_pair(&race.script));
+            Case::new(Part::Races, work, format!("{pair} overlap"), race.config(&config, first.executables.ready_at))
+        };
+        self.survey_races(&first, &gaps).into_iter().map(case).collect()
+    }
+
     /// Tries each race of each pair.
     pub(in crate::search) fn exhaust_races(&self, runner: &Runner<'_>, begun: Instant) -> Found {
         let (config, gaps) = take_turns(runner, &self.plain_settings(runner));
         let first = runner.run_one(&config, false, Padding::NONE);
-        let (workload, focus) = (Workload::of(&first), Focus::of(self, &first));
-        let races = races_of(&workload, &focus);
-        focus.record(self);
-        for gap in gaps.iter().chain(&gaps_of(&workload)) {
-            self.state.ledger().miss(Obligation::Comparison, gap, &|| gap.clone());
-        }
+        let (races, ready_at) = (self.survey_races(&first, &gaps), first.executables.ready_at);
+        Focus::of(self, &first).record(self);
         self.record_first_run(&first, (races.is_empty() && !self.subject.is_ordinary()).then_some(NO_PAIRS));
 
-        let ready_at = first.executables.ready_at;
-        let config_of = |(race, _): Trial| {
-            let (Race { script, fault }, mut config) = (&races[race], config.clone());
-            add_fault(&mut config, fault, ready_at);
-            config.search.request_at = Some(script.from);
-            config.search.staging.as_mut().expect("requests take turns").script = Ok(script.clone());
-            config
-        };
+        let config_of = |(race, _): Trial| races[race].config(&config, ready_at);
         let runner = self.walking_runner(runner);
         let mut walk = Walk::new((self, &runner), (&config, first), "races", begun);
         let round = Round { faults: 1, can_resume: self.symptoms.is_none() };
@@ -103,10 +135,6 @@ impl Search {
             End::Passed | End::Interrupted => format!("no counterexample in {extent}"),
         }
     }
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.

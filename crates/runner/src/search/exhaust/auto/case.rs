@@ -1,0 +1,72 @@
+//! [`Case`]: one run that a search proposes.
+
+use std::sync::Arc;
+
+use crate::search::findings::{Finding, Part, Stop};
+use crate::search::token::Token;
+use tumult_kernel::disk::PendingParts;
+use tumult_scenario::fault::{PlannedFault, What};
+use tumult_scenario::sim::{PlannedFaultInternals as _, START_UP_CYCLE, SimConfig};
+
+/// The work of a case whose faults are aimed at none.
+pub(super) const ANY_WORK: &str = "any work";
+
+#[derive(Clone, Debug)]
+pub(in crate::search::exhaust) struct Case {
+    pub(super) part: Part,
+    /// The request of a client, or the start or the background work of a machine, that its fault disturbs.
+    pub(super) work: String,
+    /// Its fault, in words that follow "if".
+    pub(super) condition: String,
+    pub(super) config: SimConfig,
+    /// The unsynced changes, if it is a crash point.
+    pub(super) pending: Option<Arc<PendingParts>>,
+}
+
+impl Case {
+    pub(in crate::search::exhaust) fn new(part: Part, work: String, condition: String, config: SimConfig) -> Self {
+        let mut case = Self { part, work, condition, config, pending: None };
+        if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
+            case.part = Part::Startup;
+        }
+        case.config.search.site = Some(format!("{}: {}", case.part.name(), case.work));
+        case
+    }
+
+    /// Returns the case of a token, based on `config`, the settings of the search.
+    pub(super) fn of_token(token: &Token, config: &SimConfig) -> Self {
+        let config = token.settings(config).expect("its plan was checked");
+        Self {
+            part: Part::Pins,
+            work: ANY_WORK.into(),
+            condition: "the pinned run is repeated".into(),
+            config,
+            pending: None,
+        }
+    }
+
+    pub(super) fn of_finding(finding: &Finding, config: &SimConfig) -> Self {
+        let case = Self::of_token(&finding.token.parse().expect("this search has made the token"), config);
+        let work = finding.key.work.clone().unwrap_or(case.work);
+        Self { part: finding.part, work, condition: finding.condition.clone(), ..case }
+    }
+
+    /// Returns the faults that the search has added.
+    pub(super) fn faults(&self) -> impl Iterator<Item = &PlannedFault> {
+        self.config.plan.iter().flatten().filter(|fault| fault.is_searched())
+    }
+
+    /// Returns whether its fault disturbs no other work.
+    pub(super) fn is_aimed(&self) -> bool {
+        use What::{Cancel, Disconnect, Race, Reject, Reset, Withhold};
+        self.faults()
+            .any(|it| matches!(it.what, Cancel(_) | Disconnect(_) | Race(..) | Reject(_) | Reset(_) | Withhold(_)))
+    }
+}
+
+pub(super) fn stop_of(fault: &PlannedFault) -> Stop {
+    match &fault.what {
+        What::PowerCycle(_, lost) if lost.is_empty() => Stop::Kill,
+        what => what.kind().into(),
+    }
+}

@@ -1,0 +1,91 @@
+//! Chooses and orders the cases that `auto` takes from the search of crash points.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Case, Survey};
+use crate::search::exhaust::crash_points::{Point, is_tried_late};
+use crate::search::exhaust::requests::Oracle;
+use crate::search::findings::Part;
+
+/// Maximum number of states at each point.
+pub(super) const STATES: u32 = 6;
+/// A longer pause between two changes of a disk ends a piece of work.
+const PAUSE_MAX: Duration = Duration::from_millis(100);
+/// Number of the points of one piece of work that come first. Each further pass has twice as many.
+const FIRST_POINTS: usize = 8;
+/// Maximum number of points of one piece of work.
+const POINTS_MAX: usize = 512;
+
+/// Returns the cases at the `points` of each distinct piece of work. A few of each come before many of any.
+pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
+    let time = |point: &Point| point.at.moment.time().unwrap_or(survey.run.ended_at);
+    points.retain(|point| {
+        is_tested(survey, point.at.process) && survey.focus.includes_moment(point.at.process, time(point))
+    });
+    points.sort_by_key(|point| (point.at.process, time(point)));
+    let work = |point: &Point| (point.at.process, survey.work_of(point.at.process, Some(time(point))));
+    let named: Vec<_> = points.iter().map(|point| (work(point), point)).collect();
+    let pieces =
+        named.chunk_by(|(one, a), (next, b)| one == next && (b.is_of_start_up || time(b) <= time(a) + PAUSE_MAX));
+    let (mut known, mut ranked) = (BTreeSet::new(), vec![]);
+    for piece in pieces {
+        let work = &piece[0].0;
+        // The same work with another number of changes may have done something rare, such as a checkpoint.
+        let variant = known.range((work, 0)..(work, usize::MAX)).count();
+        if !known.insert((work, piece.len())) {
+            continue;
+        }
+        for (pass, (_, point)) in spread(piece).into_iter().take(POINTS_MAX) {
+            let pass = variant + pass + usize::from(is_tried_late(&point.at));
+            ranked.extend(at_point(survey, point, &work.1).map(|(turn, case)| ((pass + turn, time(point)), case)));
+        }
+    }
+    // Within a pass, each run continues from the snapshot of the one before it.
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, case)| case).collect()
+}
+
+/// Returns whether a disk belongs to the code under test. The request search cuts the power of ready-made servers.
+fn is_tested(survey: &Survey<'_>, process: u32) -> bool {
+    let (launched, presets) = (&survey.run.executables.launched, &survey.run.listing.races.readable);
+    let is_dependency = launched.contains(&process) && presets.contains(&process);
+    !is_dependency && (survey.oracle == Oracle::Test || survey.oracle.can_stop(survey.run, process))
+}
+
+/// Returns the items by their passes. Each pass covers the whole list evenly, and the first one has its end.
+fn spread<T>(items: &[T]) -> Vec<(usize, &T)> {
+    let passes = items.len().div_ceil(FIRST_POINTS).next_power_of_two().ilog2();
+    let pass = |index: usize| passes.saturating_sub(index.trailing_zeros()) as usize;
+    let mut all: Vec<_> = items.iter().rev().enumerate().map(|(index, item)| (pass(index), item)).collect();
+    all.sort_by_key(|(pass, _)| *pass);
+    all
+}
+
+/// Returns a case for each state of a point, with its turn. The loss of nothing and the first loss share the first turn.
+fn at_point(survey: &Survey<'_>, point: &Point, work: &str) -> impl Iterator<Item = (usize, Case)> {
+    let (run, pending) = (survey.run, Arc::new(point.at.pending.clone()));
+    point.at.pending.states.iter().enumerate().map(move |(index, lost)| {
+        let config = point.config_of((survey.config, run.executables.ready_at), &run.process_names, lost.clone());
+        let fate = if lost.is_empty() { "crashes" } else { "loses power" };
+        let condition = format!("{} {fate} during {work}", survey.name(point.at.process));
+        let case = Case::new(Part::CrashPoints, work.to_owned(), condition, config);
+        (if lost.is_empty() { 0 } else { index }, Case { pending: Some(Arc::clone(&pending)), ..case })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn first_pass_covers_a_long_list_evenly() {
+        let first = |len: u32| {
+            let items: Vec<u32> = (1..=len).collect();
+            spread(&items).into_iter().filter(|(pass, _)| *pass == 0).map(|(_, item)| *item).collect::<Vec<_>>()
+        };
+        assert_eq!(first(3), [3, 2, 1]);
+        assert_eq!(first(100), [100, 84, 68, 52, 36, 20, 4]);
+    }
+}

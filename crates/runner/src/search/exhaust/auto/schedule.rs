@@ -1,0 +1,109 @@
+//! [`Schedule`]: gives each part a share of the real time. The order within a part does not depend on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Case;
+use crate::search::findings::{Coverage, Part};
+
+/// Each part counts as if it had had the time of this many undisturbed runs, so those with a larger share begin earlier.
+const HEAD_START: u32 = 3;
+/// Maximum number of cases in a turn, for each job.
+const TURN_MAX: usize = 8;
+
+/// The progress of one part.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Done {
+    tried: usize,
+    /// The indexes of the cases with a finding.
+    failed: BTreeSet<usize>,
+    spent: Duration,
+}
+
+pub(super) struct Schedule {
+    cases: BTreeMap<Part, Vec<Case>>,
+    done: BTreeMap<Part, Done>,
+    head_start: Duration,
+}
+
+/// Returns the weight of a part. Random cases mostly repeat what the directed ones find sooner.
+const fn share(part: Part) -> u32 {
+    match part {
+        Part::Pins => u32::MAX,
+        Part::Requests => 8,
+        Part::Races | Part::CrashPoints => 6,
+        Part::Startup | Part::Operations => 4,
+        Part::Random | Part::Seeds => 1,
+    }
+}
+
+impl Schedule {
+    /// `run_time` is the duration of the undisturbed run.
+    pub(super) fn new(cases: BTreeMap<Part, Vec<Case>>, run_time: Duration) -> Self {
+        let done = cases.keys().map(|part| (*part, Done::default())).collect();
+        Self { cases, done, head_start: run_time * HEAD_START }
+    }
+
+    pub(super) const fn done(&self) -> &BTreeMap<Part, Done> {
+        &self.done
+    }
+
+    pub(super) fn resume(&mut self, done: BTreeMap<Part, Done>) {
+        self.done.extend(done);
+    }
+
+    fn rest(&self, part: Part) -> &[Case] {
+        self.cases[&part].get(self.done[&part].tried..).unwrap_or_default()
+    }
+
+    pub(super) fn remaining(&self) -> usize {
+        self.cases.keys().map(|part| self.rest(*part).len()).sum()
+    }
+
+    /// Returns the unfinished part that has had the least of its share.
+    pub(super) fn next(&self) -> Option<Part> {
+        let unfinished = self.cases.keys().copied().filter(|part| !self.rest(*part).is_empty());
+        unfinished.min_by_key(|part| (self.done[part].spent + self.head_start) / share(*part))
+    }
+
+    /// Returns the cases of the next turn of a part. Later turns are longer, which keeps the `jobs` busy.
+    pub(super) fn turn(&self, part: Part, jobs: usize) -> &[Case] {
+        let (rest, len) = (self.rest(part), (self.done[&part].tried / 2).clamp(jobs, jobs.saturating_mul(TURN_MAX)));
+        &rest[..len.min(rest.len())]
+    }
+
+    /// Counts the next case of a part.
+    pub(super) fn count(&mut self, part: Part, has_finding: bool) {
+        let done = self.done.entry(part).or_default();
+        done.failed.extend(has_finding.then_some(done.tried));
+        done.tried += 1;
+    }
+
+    pub(super) fn charge(&mut self, part: Part, time: Duration) {
+        self.done.entry(part).or_default().spent += time;
+    }
+
+    pub(super) fn coverage(&self) -> Vec<Coverage> {
+        let mut all = BTreeMap::<(Part, &str, String), [u64; 3]>::new();
+        for (index, case) in self.cases.values().flat_map(|cases| cases.iter().enumerate()) {
+            let fault = case.faults().next().filter(|_| case.part.is_directed());
+            let fault = fault.map_or_else(|| "random".into(), |fault| fault.what.kind().to_string());
+            let ([planned, tried, failed], done) =
+                (all.entry((case.part, &case.work, fault)).or_default(), &self.done[&case.part]);
+            *planned += 1;
+            *tried += u64::from(index < done.tried);
+            *failed += u64::from(done.failed.contains(&index));
+        }
+        let row = |((part, work, fault), [planned, tried, failed]): ((Part, &str, String), [u64; 3])| Coverage {
+            part,
+            work: work.to_owned(),
+            fault,
+            planned,
+            tried,
+            failed,
+        };
+        all.into_iter().map(row).collect()
+    }
+}

@@ -1,0 +1,91 @@
+//! Shrinks the run of a new finding, and takes its story from the report of that run.
+
+use std::sync::Arc;
+
+use super::{Auto, Case};
+use crate::search::builder::Search;
+use crate::search::findings::{Finding, Part};
+use crate::search::found::Failed;
+use crate::search::main_loop::RunDigest;
+use crate::search::padding::Padding;
+use crate::search::shrink::ddmin;
+use crate::search::token::Token;
+use crate::sections::Label;
+use tumult_kernel::disk::merged;
+use tumult_runtime::runtime::FailureInternals as _;
+use tumult_scenario::audit::Audit;
+use tumult_scenario::fault::{PlannedFault, What};
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
+
+/// Maximum number of runs that shrink one finding.
+const RUNS_MAX: u32 = 10;
+/// The directory of the reports of findings, within that of their test.
+const FOLDER: &str = "findings";
+
+impl Auto<'_> {
+    /// Returns the finding with its story, and its report. The bug that a failure mode expects needs neither.
+    pub(super) fn explain(&self, case: &Case, finding: Finding, run: RunDigest) -> (Finding, Option<Box<Failed>>) {
+        let (search, runs) = (self.search, finding.runs);
+        if search.symptoms.is_some() {
+            return (finding, None);
+        }
+        let (config, failure) =
+            run.config.as_deref().zip(run.failure.as_deref()).expect("a failing run keeps its settings");
+        search.state.note_failure(&search.subject, config, failure);
+        let alone = Search { state: Arc::default(), ..search.with_one_seed() };
+        let (mut finding, run) = match self.shrunk(case, config, &failure.symptom()) {
+            Some((case, run)) => {
+                let failure = run.failure.as_ref().expect("it has the symptom");
+                (Finding { runs, ..self.of_failure(&case, &run, failure) }, alone.digest(0, &case.config, run))
+            }
+            None => (finding, run),
+        };
+        let folder = search
+            .folder
+            .as_ref()
+            .map(|it| if search.bug.is_some() { it.clone() } else { it.join(FOLDER).join(&finding.id) });
+        let found = Search { folder, ..alone }.conclude(&self.runner, &[(0, run)], None, self.begun.elapsed());
+        let failed = found.failed.expect("the run has failed");
+        if !failed.failure.is_of_system() {
+            finding.story.insert(0, format!("it does not replay: {}", failed.failure));
+        }
+        for label in [Label::Cause, Label::Crash, Label::How, Label::Changed] {
+            finding.story.extend(failed.report.section(label).into_iter().flat_map(|section| section.lines.clone()));
+        }
+        let page =
+            failed.page.as_ref().zip(search.folder.as_ref()).and_then(|(page, folder)| page.strip_prefix(folder).ok());
+        let token: Token = failed.token.parse().expect("this search has made it");
+        let (page, replay) = (page.map(|page| page.display().to_string()), search.subject.command(&token));
+        (Finding { token: failed.token.clone(), replay, page, ..finding }, Some(failed))
+    }
+
+    /// Returns a run with the same `symptom` as that of `config`, but with fewer random faults or a smaller loss.
+    fn shrunk(&self, case: &Case, config: &SimConfig, symptom: &str) -> Option<(Case, RunOutcome)> {
+        let (faults, mut left): (Vec<PlannedFault>, _) = (case.faults().cloned().collect(), 0..RUNS_MAX);
+        let run_with = |kept: &[PlannedFault], audit: Option<Audit>| {
+            let mut case = case.clone();
+            let replaced = |it: &PlannedFault| {
+                if it.is_searched() { kept.iter().find(|kept| kept.id == it.id).cloned() } else { Some(it.clone()) }
+            };
+            case.config.plan = config.plan.iter().flatten().filter_map(replaced).collect::<Vec<_>>().try_into().ok();
+            case.config.search.audit = audit;
+            let run = self.runner.run_one(&case.config, false, Padding::NONE);
+            run.failure.as_ref().is_some_and(|failure| failure.symptom() == symptom).then_some((case, run))
+        };
+        let mut fails = |kept: &[PlannedFault]| {
+            !kept.is_empty() && left.next().and_then(|_| run_with(kept, case.config.search.audit)).is_some()
+        };
+        let fewer = match (&case.pending, &faults[..]) {
+            (Some(pending), [fault @ PlannedFault { what: What::PowerCycle(process, lost), .. }]) => {
+                let losing = |operations: &[Vec<u32>]| {
+                    let lost = merged(operations.iter().flatten().map(|part| *part..part + 1));
+                    vec![PlannedFault { what: What::PowerCycle(process.clone(), lost), ..fault.clone() }]
+                };
+                losing(&ddmin(pending.by_operation(lost), &mut |some| fails(&losing(some))))
+            }
+            _ if case.part == Part::Random => ddmin(faults.clone(), &mut fails),
+            _ => return None,
+        };
+        (fewer != faults).then(|| run_with(&fewer, config.search.audit))?
+    }
+}

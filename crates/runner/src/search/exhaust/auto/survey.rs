@@ -1,0 +1,143 @@
+//! [`Survey`]: the undisturbed run, from which all searches derive their cases, and the limits that its test declares.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::case::{Case, stop_of};
+use super::{crashes, random};
+use crate::search::builder::Search;
+use crate::search::exhaust::crash_points::Point;
+use crate::search::exhaust::requests::audit::flows;
+use crate::search::exhaust::requests::{Focus, Oracle};
+use crate::search::findings::{Part, Stop};
+use crate::search::runner::Runner;
+use tumult_base::Time;
+use tumult_base::judge::Obligation;
+use tumult_scenario::audit::{Flow, Tolerance};
+use tumult_scenario::fault::{FaultKind, PlannedFault};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// The grace period of a shutdown, as in Docker.
+const GRACE: Duration = Duration::from_secs(10);
+/// Maximum number of services through which a call is followed back to its client.
+const DEPTH_MAX: usize = 8;
+
+pub(in crate::search::exhaust) struct Survey<'a> {
+    pub(super) search: &'a Search,
+    pub(in crate::search::exhaust) config: &'a SimConfig,
+    pub(in crate::search::exhaust) run: &'a RunOutcome,
+    pub(in crate::search::exhaust) oracle: Oracle,
+    pub(in crate::search::exhaust) focus: Focus<'a>,
+    flows: Vec<Flow>,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(search: &'a Search, config: &'a SimConfig, run: &'a RunOutcome) -> Self {
+        Self {
+            search,
+            config,
+            run,
+            oracle: Oracle::of(&search.subject),
+            focus: Focus::of(search, run),
+            flows: flows::of(run),
+        }
+    }
+
+    /// Returns the cases of this machine, those of each part in their order.
+    pub(super) fn cases(&self, runner: &Runner<'_>, points: Result<Vec<Point>, String>) -> BTreeMap<Part, Vec<Case>> {
+        let points =
+            points.inspect_err(|name| self.omit(&format!("crash points, since the disk of {name} takes no time")));
+        let [requests, mut operations] = self.search.request_cases(self);
+        operations.extend(random::outages(self));
+        let (races, crashes) = (self.search.race_cases(runner, self), crashes::cases(self, points.unwrap_or_default()));
+        let mut ranked = vec![];
+        for list in [requests, races, crashes, operations, random::plans(self), random::seeds(self, runner)] {
+            // Three searches take turns within the startup.
+            let mut ranks = BTreeMap::<Part, usize>::new();
+            for case in list.into_iter().filter(|case| case.faults().all(|fault| self.tolerates(fault))) {
+                ranked.push((*ranks.entry(case.part).and_modify(|rank| *rank += 1).or_default(), case));
+            }
+        }
+        ranked.sort_by_key(|(rank, case)| (case.part, *rank));
+        let (all, (_, shard)) =
+            (self.near_pins(ranked.into_iter().map(|(_, case)| case).collect()), self.search.only_case());
+        let mut parts = BTreeMap::<Part, Vec<Case>>::new();
+        for case in all.into_iter().skip(shard.index as usize - 1).step_by(shard.count as usize) {
+            parts.entry(case.part).or_default().push(case);
+        }
+        parts
+    }
+
+    /// Restricts a failure mode to its pins, and to the cases of the same part and work. If that work is gone, all cases stay.
+    fn near_pins(&self, mut cases: Vec<Case>) -> Vec<Case> {
+        let pins = self.search.pinned.iter().filter(|_| self.search.bug.is_some());
+        let pins: Vec<Case> = pins.map(|(_, token)| Case::of_token(token, &self.search.config)).collect();
+        let are_near = |pin: &Case, case: &Case| pin.config.search.site == case.config.search.site;
+        if !pins.is_empty() && pins.iter().all(|pin| cases.iter().any(|case| are_near(pin, case))) {
+            cases.retain(|case| pins.iter().any(|pin| are_near(pin, case)));
+        }
+        pins.into_iter().chain(cases).collect()
+    }
+
+    pub(super) fn omit(&self, what: &str) {
+        self.search.state.ledger().meet(Obligation::Omissions, what, 1);
+    }
+
+    pub(super) const fn tolerance(&self) -> Option<&Tolerance> {
+        self.run.listing.observations.tolerance.as_ref()
+    }
+
+    /// Returns whether the declared random faults leave a machine alone. They also do that with a command that has finished.
+    fn is_spared(&self, name: &String) -> bool {
+        self.tolerance().is_some_and(|it| it.spared.contains(name))
+            && self.run.roles.running.iter().any(|process| self.name(*process) == *name)
+    }
+
+    fn tolerates(&self, fault: &PlannedFault) -> bool {
+        let (stop, kind) = (stop_of(fault), fault.what.kind());
+        if self.tolerance().is_some_and(|it| stop > it.stop) {
+            self.omit(&format!("`{kind}` (harsher than the declared random faults)"));
+            return false;
+        }
+        stop == Stop::None && kind != FaultKind::Pause
+            || !fault.what.processes().into_iter().any(|it| self.is_spared(it))
+    }
+
+    /// Returns whether a fault can stop a machine while the clients work.
+    pub(in crate::search::exhaust) fn can_stop(&self, process: u32) -> bool {
+        self.oracle.can_stop(self.run, process)
+            && !self.run.listing.observations.down.contains_key(&process)
+            && !self.is_spared(&self.name(process))
+    }
+
+    /// Returns the grace period of a shutdown, which must end in the time for faults.
+    pub(in crate::search::exhaust) fn grace(&self) -> Duration {
+        let longest = self.run.listing.ends_at.map_or(GRACE, |_| GRACE.min(self.duration() / 2));
+        self.tolerance().and_then(|it| it.grace).unwrap_or(longest)
+    }
+
+    /// Returns the length of the time for faults.
+    pub(super) fn duration(&self) -> Duration {
+        let period = &self.run.listing.observations.period;
+        period.end.saturating_since(period.start)
+    }
+
+    pub(super) fn name(&self, process: u32) -> String {
+        self.run.process_names[process as usize].clone()
+    }
+
+    /// Names the work of a process at a time: the request of a client that has led to it, a start, or background work.
+    pub(in crate::search::exhaust) fn work_of(&self, process: u32, at: Option<Time>) -> String {
+        let Some(at) = at else { return format!("the work of {}", self.name(process)) };
+        let listing = &self.run.listing;
+        let caller = |process: &u32| Some(listing.exchanges[listing.handled_by(*process, at)?].sender);
+        let origin = std::iter::successors(Some(process), caller).take(DEPTH_MAX).last().unwrap_or(process);
+        let flows = self.flows.iter().filter(|flow| flow.client == origin);
+        let sent = flows.flat_map(|flow| flow.passes.iter().flat_map(|pass| flow.steps.iter().zip(&pass.sent)));
+        match sent.filter(|(_, time)| time.start <= at).max_by_key(|(_, time)| time.start) {
+            Some((step, _)) => step.words.clone(),
+            None if at < self.run.executables.ready_at => format!("the start of {}", self.name(origin)),
+            None => format!("the work of {}", self.name(origin)),
+        }
+    }
+}

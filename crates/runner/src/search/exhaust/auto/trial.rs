@@ -1,0 +1,130 @@
+//! [`Trial`]: the findings of one run.
+
+use super::case::stop_of;
+use super::{Auto, Case};
+use crate::search::census::headline;
+use crate::search::exhaust::audit::{CHECKS, NO_RECOVERY, NO_RESTART};
+use crate::search::exhaust::caused_failure::trigger_of;
+use crate::search::findings::{Finding, Key, Part, Standing};
+use crate::search::main_loop::RunDigest;
+use crate::search::padding::Padding;
+use crate::search::token::Token;
+use crate::secrets::masked;
+use tumult_base::fixed_words;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
+use tumult_scenario::audit::Audit;
+use tumult_scenario::fault::FaultKind;
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
+
+/// The warnings of a single run that are listed for review, with their triggers.
+const REVIEWED: [Obligation; 6] = [
+    Obligation::Outcome,
+    Obligation::Retry,
+    Obligation::Server,
+    Obligation::Task,
+    Obligation::Search,
+    Obligation::Sample,
+];
+
+pub(super) struct Trial {
+    pub(super) run: RunDigest,
+    /// One for its failure, or else one for each warning.
+    pub(super) findings: Vec<Finding>,
+}
+
+impl Auto<'_> {
+    /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
+    pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
+        let is_suspicion = run.failure.as_ref().map_or_else(
+            || run.ledger.misses(Obligation::Outcome).next().is_some(),
+            |failure| failure.invariant().is_some_and(|id| CHECKS.contains(&id)),
+        );
+        let findings = self.findings_of(case, &mut run);
+        if is_suspicion
+            && case.config.search.audit == Some(Audit::Brief)
+            && !findings.iter().all(|it| self.has_seen(it))
+        {
+            let mut patient = case.clone();
+            patient.config.search.audit = Some(Audit::Patient);
+            return self.judge(&patient, self.runner.run_one(&patient.config, false, Padding::NONE));
+        }
+        Trial { run: self.search.digest(self.passed.len() as u64, &case.config, run), findings }
+    }
+
+    fn findings_of(&self, case: &Case, run: &mut RunOutcome) -> Vec<Finding> {
+        let warnings: Vec<_> = REVIEWED.into_iter().flat_map(|obligation| run.ledger.take_misses(obligation)).collect();
+        let omit = |what: &str| {
+            self.search.state.ledger().meet(Obligation::Omissions, what, 1);
+            vec![]
+        };
+        match (&run.failure, self.search.bug) {
+            _ if run.listing.observations.is_over_budget && case.faults().next().is_some() => {
+                omit("faults beyond the budget")
+            }
+            (Some(failure), Some(bug)) if !bug.match_failure(failure) => {
+                omit(&format!("runs that fail with `{}`", failure.symptom()))
+            }
+            (Some(failure), _) => vec![self.of_failure(case, run, failure)],
+            (None, Some(_)) => vec![],
+            (None, None) => warnings.iter().map(|(subject, text)| self.of_warning(case, run, subject, text)).collect(),
+        }
+    }
+
+    pub(super) fn of_failure(&self, case: &Case, run: &RunOutcome, failure: &Failure) -> Finding {
+        if !failure.is_of_system() {
+            return self.of_warning(
+                case,
+                run,
+                &failure.signature(),
+                &format!("a run could not be checked: {}", headline(failure)),
+            );
+        }
+        // Different bugs violate one invariant, but rarely end in the same crash or outage.
+        let is_ambiguous = failure.invariant().is_some_and(|id| ![NO_RESTART, NO_RECOVERY].contains(&id));
+        let finding = self.finding(case, run, (&failure.symptom(), is_ambiguous), &failure.to_string(), Standing::New);
+        Finding { check: failure.invariant().map(str::to_owned), ..finding }
+    }
+
+    fn of_warning(&self, case: &Case, run: &RunOutcome, subject: &str, text: &str) -> Finding {
+        let is_race = case.faults().any(|fault| fault.what.kind() == FaultKind::Race);
+        let symptom = if is_race {
+            "an unusual outcome of a race".into()
+        } else {
+            fixed_words(subject).collect::<Vec<_>>().join(" ")
+        };
+        self.finding(case, run, (&symptom, is_race), text, Standing::Review)
+    }
+
+    /// Returns a finding with this `text`. If its symptom `is_ambiguous`, the disturbed work is a part of its identity.
+    fn finding(
+        &self,
+        case: &Case,
+        run: &RunOutcome,
+        (symptom, is_ambiguous): (&str, bool),
+        text: &str,
+        standing: Standing,
+    ) -> Finding {
+        let (subject, plan) = (&self.search.subject, case.config.plan.as_ref().unwrap_or(&run.plan));
+        let faults = || plan.iter().filter(|fault| fault.is_searched() || case.part == Part::Seeds);
+        let work = (is_ambiguous && case.is_aimed()).then(|| masked(&case.work).into());
+        let key = Key { symptom: masked(symptom).into(), work, stop: faults().map(stop_of).max().unwrap_or_default() };
+        let token = Token::of(&subject.id, &case.config);
+        let mut lines = text.lines().map(|line| line.trim().to_owned());
+        Finding {
+            id: key.id(&subject.id),
+            standing: self.search.known.standing_of(&key).unwrap_or(standing),
+            key,
+            check: None,
+            sentence: lines.next().unwrap_or_default(),
+            part: case.part,
+            condition: case.condition.clone(),
+            trigger: faults().map(trigger_of).collect(),
+            story: lines.collect(),
+            runs: 1,
+            token: token.to_string(),
+            replay: subject.command(&token),
+            page: None,
+        }
+    }
+}

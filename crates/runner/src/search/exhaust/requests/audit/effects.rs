@@ -1,0 +1,293 @@
+//! Counts the rows that the services commit and the calls that they make, and compares them with the requests of the clients.
+//!
+//! Under faults, nobody can tell which request a call belongs to. So the undisturbed run yields [`Laws`], such as one
+//! `INSERT INTO shipments` for each `POST /orders`, and only the totals must follow them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::super::shape::outline;
+use super::flows::{answer_to, identity_of, name_of};
+use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
+use tumult_base::message::{Meaning, Verb};
+use tumult_base::{Time, counted};
+use tumult_scenario::audit::{Answer, Flow};
+use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
+use tumult_scenario::sim::RunOutcome;
+
+/// The commands of Redis that add work to a queue. Its other keys may be a cache.
+const ENQUEUING: [&str; 3] = ["LPUSH", "RPUSH", "XADD"];
+/// Number of requests from which a proportion of background work is no coincidence.
+const SAMPLE_MIN: u64 = 3;
+
+/// A kind of effect.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Effect {
+    class: Class,
+    words: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Class {
+    /// A new row of a table.
+    Insertion,
+    /// A request to another service, or an item of a queue.
+    Message,
+    /// An updated or deleted row. Their number often depends on timing.
+    Change,
+}
+
+/// The occurrences of an effect in one run.
+#[derive(Debug, Default)]
+struct Tally {
+    /// The time and the number of those that their receiver has confirmed.
+    confirmed: Vec<(Time, u64)>,
+    /// Number of the requests for it whose result is unknown.
+    doubtful: u64,
+    /// The contents of the confirmed messages.
+    identities: BTreeSet<u64>,
+    /// The bytes of the longest message.
+    longest: usize,
+}
+
+impl Tally {
+    fn total(&self) -> u64 {
+        self.confirmed.iter().map(|(_, count)| count).sum()
+    }
+}
+
+/// The number of requests with the same words.
+#[derive(Clone, Copy, Debug, Default)]
+struct Demand {
+    sent: u64,
+    succeeded: u64,
+    /// The successes without their retries.
+    acknowledged: u64,
+}
+
+/// The number of occurrences of an effect for each request with these words.
+type Shares = BTreeMap<String, u64>;
+
+#[derive(Debug)]
+struct Law {
+    /// The possible explanations of its total.
+    explanations: Vec<Shares>,
+    /// Whether it occurs before the reply to its request. It then has one explanation.
+    is_synchronous: bool,
+    usual: Tally,
+}
+
+/// Each effect of the undisturbed run, with its law if it follows one.
+#[derive(Debug)]
+pub(super) struct Laws(BTreeMap<Effect, Option<Law>>);
+
+impl Laws {
+    pub(super) fn of(run: &RunOutcome, flows: &[Flow]) -> Self {
+        let demand = demand(flows);
+        let law = |(effect, usual): (Effect, Tally)| {
+            let (total, within) = (usual.total(), shares_within_requests(&usual, flows));
+            let is_synchronous = sum(&within, &demand, |it| it.succeeded) == Some(total);
+            let proportional = demand.iter().filter(|(_, it)| it.succeeded >= SAMPLE_MIN && total % it.succeeded == 0);
+            let proportional = proportional.map(|(words, it)| Shares::from([(words.clone(), total / it.succeeded)]));
+            let explanations = if is_synchronous { vec![within] } else { proportional.collect() };
+            let holds = total > 0 && !explanations.is_empty() && (is_synchronous || effect.class != Class::Change);
+            (effect, holds.then_some(Law { explanations, is_synchronous, usual }))
+        };
+        Self(tallies(run, flows).into_iter().map(law).collect())
+    }
+
+    fn all(&self) -> impl Iterator<Item = (&Effect, &Law)> + Clone {
+        self.0.iter().filter_map(|(effect, law)| Some((effect, law.as_ref()?)))
+    }
+
+    /// Returns whether some step of a flow has an effect.
+    pub(super) fn cover(&self, flow: &Flow) -> bool {
+        self.all()
+            .flat_map(|(_, law)| &law.explanations)
+            .any(|it| flow.steps.iter().any(|step| it.contains_key(&step.words)))
+    }
+
+    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> Vec<Anomaly> {
+        let (mut tallies, demand) = (tallies(run, flows), demand(flows));
+        // A new kind of effect may be a compensation, or a fallback such as a dead letter.
+        let has_detour = tallies.iter().any(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
+        let mut anomalies = vec![];
+        for (effect, law) in self.all() {
+            let tally = tallies.entry(effect.clone()).or_default();
+            anomalies.extend(law.loss(effect, tally, &demand));
+            if flows.iter().all(|flow| !flow.has_repeated_setup) {
+                anomalies.extend(law.repetition(effect, tally, &demand));
+            }
+        }
+        if !has_detour {
+            let failed = demand.iter().filter(|(_, it)| it.sent > it.succeeded);
+            anomalies.extend(failed.filter_map(|(request, _)| self.partial(request, &tallies)));
+        }
+        anomalies.into_iter().map(|it| Anomaly { is_reliable: it.is_reliable && !has_detour, ..it }).collect()
+    }
+
+    /// Finds two effects that only this `request` has, of which one has occurred for more requests than the other.
+    fn partial(&self, request: &str, tallies: &BTreeMap<Effect, Tally>) -> Option<Anomaly> {
+        let own = self.all().filter(|(_, law)| law.is_synchronous && law.explanations[0].len() == 1);
+        let own = own.filter_map(|(effect, law)| {
+            let (share, tally) = (*law.explanations[0].get(request)?, &tallies[effect]);
+            Some((effect, law.distinct(tally).div_ceil(share), law.possible(tally) / share))
+        });
+        let (present, begun, _) = own.clone().max_by_key(|(_, begun, _)| *begun)?;
+        let (absent, _, complete) = own.clone().min_by_key(|(.., complete)| *complete).filter(|it| it.2 < begun)?;
+        let lack =
+            if present == absent { "only a part of its".to_owned() } else { format!("`{}`, but not", present.words) };
+        Some(Anomaly {
+            id: PARTIAL_EFFECT,
+            title: format!("`{request}` is left half done"),
+            what: format!("{} made {lack} `{}`", counted(begun - complete, "failed request"), absent.words),
+            // One transaction could have made both. Around a call, a pending row is the usual design.
+            is_reliable: own.clone().all(|(effect, ..)| effect.class != Class::Message),
+        })
+    }
+}
+
+impl Law {
+    /// Returns the confirmed occurrences. A repeated message counts once, if all of the undisturbed run differ.
+    fn distinct(&self, tally: &Tally) -> u64 {
+        if self.usual.identities.len() as u64 == self.usual.total() {
+            tally.identities.len() as u64
+        } else {
+            tally.total()
+        }
+    }
+
+    fn possible(&self, tally: &Tally) -> u64 {
+        let largest = self.usual.confirmed.iter().chain(&tally.confirmed).map(|(_, count)| *count).max();
+        self.distinct(tally) + tally.doubtful * largest.unwrap_or(1)
+    }
+
+    fn requests(&self) -> String {
+        self.explanations.iter().flat_map(Shares::keys).map(|it| format!("`{it}`")).collect::<Vec<_>>().join(" or ")
+    }
+
+    fn loss(&self, effect: &Effect, tally: &Tally, demand: &BTreeMap<String, Demand>) -> Option<Anomaly> {
+        let due = self.explanations.iter().map(|shares| sum(shares, demand, |it| it.acknowledged)).min()??;
+        // After an outage, one message or one statement may carry the whole backlog.
+        let may_be_batch =
+            tally.longest > self.usual.longest * 3 / 2 || effect.class == Class::Insertion && tally.doubtful > 0;
+        let found = self.possible(tally);
+        (found < due && (self.is_synchronous || !may_be_batch)).then(|| Anomaly {
+            id: LOST_EFFECT,
+            title: format!("an acknowledged request lacks its `{}`", effect.words),
+            what: format!("it occurs {}, but the successes of {} need {due}", counted(found, "time"), self.requests()),
+            is_reliable: effect.class != Class::Change,
+        })
+    }
+
+    fn repetition(&self, effect: &Effect, tally: &Tally, demand: &BTreeMap<String, Demand>) -> Option<Anomaly> {
+        let limits: Option<Vec<u64>> =
+            self.explanations.iter().map(|shares| sum(shares, demand, |it| it.sent)).collect();
+        let (limit, found) = (limits?.into_iter().max()?, self.distinct(tally));
+        (found > limit).then(|| Anomaly {
+            id: REPEATED_EFFECT,
+            title: format!("one request repeats its `{}`", effect.words),
+            what: format!("it occurs {found} times, but all {} together need {limit}", self.requests()),
+            // Background work runs at least once by design, and a receiver may drop duplicates.
+            is_reliable: self.is_synchronous && effect.class == Class::Insertion,
+        })
+    }
+}
+
+/// Returns the occurrences that some requests explain; `None` if a run lacks their kind.
+fn sum(shares: &Shares, demand: &BTreeMap<String, Demand>, count: fn(&Demand) -> u64) -> Option<u64> {
+    shares.iter().map(|(request, share)| Some(share * count(demand.get(request)?))).sum()
+}
+
+/// Counts the writing requests of the clients.
+fn demand(flows: &[Flow]) -> BTreeMap<String, Demand> {
+    let (mut all, mut known) = (BTreeMap::<String, Demand>::new(), BTreeSet::new());
+    for (number, flow) in flows.iter().enumerate() {
+        for pass in flow.passes.iter().chain(&flow.controls) {
+            let retry = pass.retry.as_ref().map(|retry| (pass.acknowledged(), retry.failure.is_none()));
+            let sent = (0..pass.sent.len()).map(|step| (step, step < pass.acknowledged())).chain(retry);
+            for (step, has_succeeded) in sent.filter(|(step, _)| !flow.steps[*step].is_read) {
+                let demand = all.entry(flow.steps[step].words.clone()).or_default();
+                demand.sent += 1;
+                demand.succeeded += u64::from(has_succeeded);
+                demand.acknowledged += u64::from(has_succeeded && known.insert((number, pass.number, step)));
+            }
+        }
+    }
+    all
+}
+
+/// Returns the least number of occurrences that each kind of write has before its reply.
+fn shares_within_requests(tally: &Tally, flows: &[Flow]) -> Shares {
+    let mut shares = Shares::new();
+    for flow in flows {
+        let sent = flow.passes.iter().flat_map(|pass| flow.steps.iter().zip(&pass.sent[..pass.acknowledged()]));
+        for (step, time) in sent.filter(|(step, _)| !step.is_read) {
+            let count = tally.confirmed.iter().filter(|(at, _)| time.contains(at)).map(|(_, count)| count).sum();
+            shares.entry(step.words.clone()).and_modify(|least| *least = u64::min(*least, count)).or_insert(count);
+        }
+    }
+    shares.retain(|_, share| *share > 0);
+    shares
+}
+
+/// Counts the effects that the services have had since the first request of the `flows`.
+fn tallies(run: &RunOutcome, flows: &[Flow]) -> BTreeMap<Effect, Tally> {
+    let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
+    let start = flows.iter().filter_map(|flow| Some(flow.passes.first()?.sent[0].start)).min().unwrap_or(Time::MAX);
+    let counts = |it: &&Exchange| it.sent >= start && !clients.contains(&it.sender);
+    let mut tallies = BTreeMap::<Effect, Tally>::new();
+    for call in all.iter().filter(counts).filter(|it| it.is_http) {
+        let Some(words) = name_of(call).filter(|it| !it.starts_with("GET ") && !it.starts_with("HEAD ")) else {
+            continue;
+        };
+        let tally = tallies.entry(Effect { class: Class::Message, words }).or_default();
+        tally.longest = tally.longest.max(call.len);
+        match answer_to(call) {
+            // A conflict is the usual answer to a retry whose original has arrived.
+            Answer::Expected | Answer::Status(409) => {
+                tally.confirmed.push((call.sent, 1));
+                tally.identities.insert(identity_of(call));
+            }
+            Answer::Status(_) => {}
+            Answer::Error | Answer::Mismatch => tally.doubtful += 1,
+        }
+    }
+    for transaction in transactions(all).iter().filter(|it| !it.is_undone()) {
+        let Some(end) = Some(&all[transaction.end().exchanges[1]]).filter(counts) else { continue };
+        for (effect, count) in transaction.calls.iter().filter_map(effect_of) {
+            let tally = tallies.entry(effect).or_default();
+            if transaction.has_ended() {
+                tally.confirmed.extend((count > 0).then_some((end.sent, count)));
+            } else {
+                tally.doubtful += u64::from(may_commit(transaction));
+            }
+        }
+    }
+    tallies
+}
+
+/// Returns whether the last call of a transaction, which has no reply, can have committed it.
+fn may_commit(transaction: &Transaction<'_>) -> bool {
+    transaction.calls.len() == 1 || transaction.end().operations().any(|operation| operation.verb == Verb::Commit)
+}
+
+/// Returns the effect that a call to a database asks for, and the number of rows or items that its reply reports.
+fn effect_of(call: &Call<'_>) -> Option<(Effect, u64)> {
+    let rows = call.reply.iter().map(|it| if let Meaning::Written(rows) = it.meaning { rows } else { 0 }).sum();
+    call.request.iter().find_map(|message| {
+        let operation = message.operation()?;
+        let words: Vec<&str> = operation.kind.split(' ').collect();
+        let (class, count) = match (operation.verb, &*words[0].to_ascii_uppercase()) {
+            (Verb::Statement, "INSERT" | "WITH") if words.contains(&"INSERT") && !words.contains(&"UPDATE") => {
+                (Class::Insertion, rows)
+            }
+            (Verb::Statement, "INSERT" | "WITH" | "UPDATE" | "DELETE" | "REPLACE" | "MERGE") => (Class::Change, rows),
+            (Verb::Other, name) if ENQUEUING.contains(&name) => {
+                return Some((Effect { class: Class::Message, words: outline(message, 2) }, 1));
+            }
+            _ => return None,
+        };
+        let name = outline(message, 12).split(' ').take(3).collect::<Vec<_>>().join(" ");
+        Some((Effect { class, words: name }, count))
+    })
+}

@@ -1,0 +1,54 @@
+//! Checks that each machine starts again after the faults, and that each flow works again under its usual load.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Anomaly, NO_RECOVERY, NO_RESTART};
+use tumult_base::Time;
+use tumult_scenario::audit::{Answer, Audit, Flow, Pass, Reading, Step};
+use tumult_scenario::sim::RunOutcome;
+
+/// A recovery that takes longer is listed.
+const SLOW: Duration = Duration::from_secs(30);
+/// So is a flow that still fails when its client ends, at least this long after the faults.
+const SUSPECT: Duration = Duration::from_secs(5);
+
+/// Finds the servers that are down, except for those that have also `ended` in the undisturbed run.
+pub(super) fn of_machines(run: &RunOutcome, ended: &BTreeSet<u32>) -> Vec<Anomaly> {
+    let down = run.listing.observations.down.iter().filter(|(server, _)| !ended.contains(server));
+    let anomaly = |(server, why): (&u32, &String)| {
+        let title = format!("{} stays down", run.process_names[*server as usize]);
+        Anomaly { id: NO_RESTART, title, what: why.clone(), is_reliable: true }
+    };
+    down.map(anomaly).collect()
+}
+
+/// Returns the step at which a flow has last failed, and its reply, unless the flow works at the end of the run.
+pub(super) fn latest_failure(flow: &Flow) -> Option<(&Step, &Reading)> {
+    flow.passes.iter().rev().take(Pass::STREAK).find_map(|pass| failure_of(flow, pass))
+}
+
+fn failure_of<'a>(flow: &'a Flow, pass: &'a Pass) -> Option<(&'a Step, &'a Reading)> {
+    flow.steps.get(pass.acknowledged()).zip(pass.failure.as_ref())
+}
+
+/// Finds a flow that still fails long after `calm_since`, although the `usual` one never does once it has begun to work.
+pub(super) fn of_flow(flow: &Flow, usual: &Flow, calm_since: Time, audit: Audit) -> Option<Anomaly> {
+    let has_failed = |pass: &&Pass| pass.failure.is_some();
+    let mut later = usual.passes.iter().skip_while(has_failed).filter(|pass| pass.sent[0].start > calm_since);
+    if latest_failure(usual).is_some() || later.any(|pass| has_failed(&pass)) {
+        return None;
+    }
+    let last = flow.passes.iter().rfind(has_failed)?;
+    let ((step, reply), lasted) = (failure_of(flow, last)?, last.sent[0].start.saturating_since(calm_since));
+    let is_stuck = latest_failure(flow).is_some();
+    // An interrupted pass can leave data with a fixed name, which is the client's own doing. So is a rate limit.
+    let is_excused =
+        reply.answer == Answer::Status(429) || !step.is_specific && matches!(reply.answer, Answer::Status(400..500));
+    (lasted >= if is_stuck { SUSPECT } else { SLOW }).then(|| Anomaly {
+        id: NO_RECOVERY,
+        title: format!("`{}` {}", step.words, if is_stuck { "keeps failing" } else { "recovers slowly" }),
+        what: format!("{} s after the last fault, it gets {}", lasted.as_secs(), reply.text),
+        is_reliable: is_stuck && lasted >= audit.recovery() * 3 / 4 && !is_excused,
+    })
+}

@@ -1,0 +1,184 @@
+//! [`Findings`]: the result of `search = "auto"`, as data. `text` lists it for a terminal, and `known` has the findings for
+//! which a search no longer fails.
+
+mod known;
+mod text;
+
+use serde::{Deserialize, Serialize};
+
+pub use known::Known;
+use tumult_base::stable_hash;
+pub use tumult_scenario::audit::Stop;
+
+/// The searches among which `auto` divides its time, in the order in which they begin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Part {
+    /// The pinned runs of a failure mode.
+    Pins,
+    /// Faults at requests, and cancelled futures.
+    Requests,
+    /// Overlapping requests and jobs.
+    Races,
+    /// Power losses at the changes of disks.
+    CrashPoints,
+    /// The same three during the startup.
+    Startup,
+    /// Shutdowns, clock errors, surges of load, and long outages.
+    Operations,
+    /// Sequences of random faults.
+    Random,
+    /// The seeds and the random faults that the test declares.
+    Seeds,
+}
+
+impl Part {
+    /// Returns its name, which pinned tokens contain.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Pins => "pins",
+            Self::Requests => "request faults",
+            Self::Races => "races",
+            Self::CrashPoints => "crash points",
+            Self::Startup => "interrupted starts",
+            Self::Operations => "operational faults",
+            Self::Random => "random plans",
+            Self::Seeds => "seeds",
+        }
+    }
+
+    /// Returns whether its cases follow from the undisturbed run, and so come to an end.
+    pub const fn is_directed(self) -> bool {
+        !matches!(self, Self::Random | Self::Seeds)
+    }
+}
+
+/// The distinct failure modes that a search has found, and its extent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Findings {
+    /// The findings, the worst first.
+    pub list: Vec<Finding>,
+    /// The cases, by the work that they disturb and by their fault.
+    pub coverage: Vec<Coverage>,
+}
+
+/// The cases of one part with the same work and the same kind of fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Coverage {
+    /// The search to which they belong.
+    pub part: Part,
+    /// A request of a client, or the start or the background work of a machine.
+    pub work: String,
+    /// The name of the fault.
+    pub fault: String,
+    /// The number of these cases.
+    pub planned: u64,
+    /// The number of those that have run.
+    pub tried: u64,
+    /// The number of those that have had a finding.
+    pub failed: u64,
+}
+
+/// The facts by which a failure mode is recognized, also after unrelated changes to the code.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key {
+    /// The failure, without values, times and source lines.
+    pub symptom: String,
+    /// The work that the fault has disturbed; `None` if it hits a whole machine, or if the symptom names the cause.
+    pub work: Option<String>,
+    /// The mildest way to stop a machine with which it has occurred.
+    pub stop: Stop,
+}
+
+impl Key {
+    /// Returns whether the `other` finding is this one, perhaps under a harsher or a less specific fault.
+    pub fn covers(&self, other: &Self) -> bool {
+        self.symptom == other.symptom && (other.work.is_none() || self.work == other.work) && self.stop <= other.stop
+    }
+
+    /// Returns the short name of this finding of a `test`.
+    pub fn id(&self, test: &str) -> String {
+        let hash =
+            stable_hash(format!("{test}\n{}\n{}", self.symptom, self.work.as_deref().unwrap_or_default()).as_bytes());
+        format!("{:08x}", (hash ^ hash >> 32) as u32)
+    }
+}
+
+/// The effect of a finding on the verdict, from the most to the least urgent.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Standing {
+    /// It fails the search.
+    New,
+    /// It is of a kind that is often harmless, so it causes a warning.
+    Review,
+    /// It is kept as the open failure mode with this ID.
+    Open(String),
+    /// It is accepted, for this reason.
+    Accepted(String),
+}
+
+/// One failure mode.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// Its short name.
+    pub id: String,
+    /// Its identity.
+    pub key: Key,
+    /// Its effect on the verdict.
+    pub standing: Standing,
+    /// The ID of the violated check or invariant, if there is one.
+    pub check: Option<String>,
+    /// The failure, in one sentence.
+    pub sentence: String,
+    /// The search that has found it.
+    pub part: Part,
+    /// The circumstances, in words that follow "if".
+    pub condition: String,
+    /// The faults of the search, in the text form of plans.
+    pub trigger: Vec<String>,
+    /// The course of the failure. Only a new finding has all of it.
+    pub story: Vec<String>,
+    /// The number of runs that have shown it.
+    pub runs: u64,
+    /// The token of one of them.
+    pub token: String,
+    /// The command that repeats this run.
+    pub replay: String,
+    /// The path of its HTML report, relative to the directory of the test's results.
+    pub page: Option<String>,
+}
+
+impl Finding {
+    /// Returns a value that sorts the worst finding first: by its harm, and then by the mildness of its fault.
+    pub fn rank(&self) -> impl Ord + use<> {
+        const HARMS: [&[&str]; 3] = [
+            &["NO_RESTART", "NO_RECOVERY"],
+            &["LOST_EFFECT", "LOST", "DATA", "LOST_UPDATE"],
+            &["STALE_CACHE", "NEW_ERROR", "LATE", "TEST"],
+        ];
+        let [is_outage, is_loss, is_passing] =
+            HARMS.map(|ids| self.check.as_deref().is_some_and(|id| ids.contains(&id)));
+        (self.standing.clone(), !is_outage, !is_loss, is_passing, self.key.stop, self.id.clone())
+    }
+}
+
+impl Findings {
+    /// Adds a finding, or counts its runs for one that covers it. It replaces those that it covers itself.
+    pub fn add(&mut self, mut finding: Finding) {
+        if let Some(known) = self.list.iter_mut().find(|known| known.key.covers(&finding.key)) {
+            known.runs = known.runs.saturating_add(finding.runs);
+            return;
+        }
+        for covered in self.list.extract_if(.., |other| finding.key.covers(&other.key)) {
+            finding.runs = finding.runs.saturating_add(covered.runs);
+        }
+        self.list.push(finding);
+        self.list.sort_by_key(Finding::rank);
+    }
+
+    /// Returns the findings with this standing.
+    pub fn with(&self, standing: &Standing) -> impl Iterator<Item = &Finding> {
+        self.list.iter().filter(move |finding| finding.standing == *standing)
+    }
+}

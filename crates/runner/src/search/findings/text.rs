@@ -1,0 +1,80 @@
+//! Lists findings for a terminal.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::{Finding, Findings, Part, Standing};
+use tumult_base::counted;
+
+/// Maximum number of lines of a story.
+const STORY_MAX: usize = 12;
+
+impl Findings {
+    /// Counts the findings, as in "2 new failure modes, 1 for review".
+    pub fn headline(&self) -> String {
+        let [new, review] = [Standing::New, Standing::Review].map(|standing| self.with(&standing).count());
+        let others = [(review, "for review"), (self.list.len() - new - review, "known")];
+        let others =
+            others.into_iter().filter(|(count, _)| *count > 0).map(|(count, words)| format!("{count} {words}"));
+        let first = if new == 0 { "no new failure mode".into() } else { counted(new, "new failure mode") };
+        [first].into_iter().chain(others).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the number of directed cases that have not run.
+    pub fn remaining(&self) -> u64 {
+        let directed = self.coverage.iter().filter(|it| it.part.is_directed());
+        directed.map(|it| it.planned.saturating_sub(it.tried)).fold(0, u64::saturating_add)
+    }
+
+    /// Says which cases have run, and which remain.
+    pub fn extent(&self) -> String {
+        let mut parts = BTreeMap::<Part, [u64; 2]>::new();
+        for it in &self.coverage {
+            let [tried, planned] = parts.entry(it.part).or_default();
+            (*tried, *planned) = (tried.saturating_add(it.tried), planned.saturating_add(it.planned));
+        }
+        let share = |(part, [tried, planned]): (Part, [u64; 2])| {
+            let whole = if part.is_directed() { format!(" of {planned}") } else { String::new() };
+            format!("{}: {tried}{whole}", part.name())
+        };
+        let rest = match self.remaining() {
+            0 => String::new(),
+            count => format!("; run it again to continue with the remaining {}", counted(count, "case")),
+        };
+        format!("tried {}{rest}", parts.into_iter().map(share).collect::<Vec<_>>().join(", "))
+    }
+}
+
+impl fmt::Display for Findings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}", self.headline())?;
+        self.list.iter().try_for_each(|finding| write!(f, "\n{finding}"))?;
+        write!(f, "{}{}", if self.list.is_empty() { "" } else { "\n" }, self.extent())
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (id, runs) = (&self.id, counted(self.runs, "run"));
+        match &self.standing {
+            Standing::New => writeln!(f, "finding {id}: new, in {runs}")?,
+            Standing::Review => writeln!(f, "finding {id}: for review, in {runs}")?,
+            Standing::Open(mode) => return writeln!(f, "finding {id}: kept as {mode}: {}", self.key.symptom),
+            Standing::Accepted(why) => return writeln!(f, "finding {id}: accepted ({why}): {}", self.key.symptom),
+        }
+        let one = std::slice::from_ref;
+        let story = &self.story[..self.story.len().min(STORY_MAX)];
+        for (label, lines) in [
+            ("WHAT", one(&self.sentence)),
+            ("IF", one(&self.condition)),
+            ("TRIGGER", &self.trigger),
+            ("STORY", story),
+            ("REPLAY", one(&self.replay)),
+        ] {
+            for (n, line) in lines.iter().enumerate() {
+                writeln!(f, " {:<7} {line}", if n == 0 { label } else { "" })?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,195 @@
+//! The facts by which `search = "auto"` chooses its faults, and judges a run that declares no checks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::fault::FaultKind;
+use tumult_base::Time;
+
+/// The time that a run gives its system to recover, before it is compared with an undisturbed run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Audit {
+    /// Enough for most runs. A difference is only a suspicion.
+    Brief,
+    /// Enough for the usual leases, backoffs and circuit breakers.
+    Patient,
+}
+
+impl Audit {
+    const LONG: Duration = Duration::from_secs(120);
+
+    /// Returns the time for which a client keeps sending requests that fail.
+    pub const fn recovery(self) -> Duration {
+        if matches!(self, Self::Brief) { Duration::from_secs(10) } else { Self::LONG }
+    }
+
+    /// Returns the time for background work after the last request.
+    pub const fn settling(self) -> Duration {
+        if matches!(self, Self::Brief) { Duration::from_secs(2) } else { Self::LONG }
+    }
+
+    /// Returns the number of failed starts in a row that end the wait. They can take much real time.
+    pub const fn failed_starts(self) -> usize {
+        if matches!(self, Self::Brief) { 3 } else { 20 }
+    }
+}
+
+/// The way in which a fault stops a machine. A system that tolerates one should tolerate those before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stop {
+    /// All machines keep running.
+    #[default]
+    None,
+    /// A machine can finish its work.
+    Shutdown,
+    /// It loses its memory.
+    Kill,
+    /// It also loses its unsynced data.
+    PowerLoss,
+}
+
+impl From<FaultKind> for Stop {
+    fn from(kind: FaultKind) -> Self {
+        match kind {
+            FaultKind::Shutdown => Self::Shutdown,
+            FaultKind::Kill | FaultKind::Restart => Self::Kill,
+            FaultKind::PowerLoss | FaultKind::PowerCycle => Self::PowerLoss,
+            _ => Self::None,
+        }
+    }
+}
+
+/// The faults that a system tolerates, by the random faults that its test declares.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Tolerance {
+    /// The harshest of them.
+    pub stop: Stop,
+    /// The grace period of a shutdown.
+    pub grace: Option<Duration>,
+    /// The processes that they never stop.
+    pub spared: Vec<String>,
+}
+
+/// The facts about one run.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Observations {
+    /// The processes that use the system.
+    pub clients: BTreeSet<u32>,
+    /// The processes that would follow a surge.
+    pub surging: Vec<u32>,
+    /// `None` if the test declares no random faults.
+    pub tolerance: Option<Tolerance>,
+    /// Whether the faults have exceeded a declared budget.
+    pub is_over_budget: bool,
+    /// The time in which clients work and faults can occur.
+    pub period: Range<Time>,
+    /// The end of the last fault.
+    pub calm_since: Time,
+    /// The servers that do not run at the end, each with the reason.
+    pub down: BTreeMap<u32, String>,
+    /// The flows that clients have recorded themselves.
+    pub flows: Vec<Flow>,
+}
+
+/// A sequence of requests that a client sends again and again, with other values each time.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Flow {
+    /// The number of its process.
+    pub client: u32,
+    /// Its requests.
+    pub steps: Vec<Step>,
+    /// The passes of the workload, in the order in which they have begun.
+    pub passes: Vec<Pass>,
+    /// Passes that end early on purpose, to show the data after each step. Only an undisturbed run has them.
+    pub controls: Vec<Pass>,
+    /// Whether the client has repeated its setup, to log in again.
+    pub has_repeated_setup: bool,
+}
+
+/// One request of a flow.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Step {
+    /// Its description without values, such as `PUT /notes/{n}`.
+    pub words: String,
+    /// Whether it only asks for data.
+    pub is_read: bool,
+    /// Whether it names the data of its own pass, unlike a request for a list.
+    pub is_specific: bool,
+}
+
+/// One execution of a flow. It ends at its first failure.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Pass {
+    /// Tells its values apart from those of other passes.
+    pub number: u64,
+    /// The times of the steps that it has sent.
+    pub sent: Vec<Range<Time>>,
+    /// The reply to the last of them, if that has failed.
+    pub failure: Option<Reading>,
+    /// The replies to its reads at the end of the run.
+    pub readings: Readings,
+    /// The repetition of its failed step after these reads.
+    pub retry: Option<Retry>,
+}
+
+/// The repetition of a failed step.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Retry {
+    /// Its reply, if it has failed again.
+    pub failure: Option<Reading>,
+    /// The replies to the reads after its success.
+    pub readings: Readings,
+}
+
+/// Replies, by the index of their step.
+pub type Readings = BTreeMap<usize, Reading>;
+
+/// The reply to a step.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Reading {
+    /// Its kind.
+    pub answer: Answer,
+    /// Those of its words that the flow itself has written. Times and generated IDs are never among them.
+    pub echo: BTreeSet<String>,
+    /// Its description.
+    pub text: String,
+}
+
+/// The kinds of replies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Answer {
+    /// The step has succeeded.
+    Expected,
+    /// The reply reports success, but lacks the expected text.
+    Mismatch,
+    /// The reply has another HTTP status.
+    Status(u16),
+    /// Any other failure, such as a timeout.
+    Error,
+}
+
+impl Answer {
+    /// Returns whether the service has failed, as opposed to refusing the request.
+    pub const fn is_error(self) -> bool {
+        matches!(self, Self::Error | Self::Status(500..))
+    }
+
+    /// Returns whether the service asks for a login.
+    pub const fn is_denial(self) -> bool {
+        matches!(self, Self::Status(302 | 303 | 401 | 403))
+    }
+}
+
+impl Pass {
+    /// A flow works if this many passes in a row succeed.
+    pub const STREAK: usize = 3;
+
+    /// Returns the number of steps that have succeeded.
+    pub fn acknowledged(&self) -> usize {
+        self.sent.len() - usize::from(self.failure.is_some())
+    }
+}

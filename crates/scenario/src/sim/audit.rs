@@ -1,0 +1,107 @@
+//! Methods of [`Sim`] that let the system recover for an [audit](crate::audit), and collect its observations.
+
+use std::time::Duration;
+
+use super::{PlannedFaultInternals as _, Process, Sim};
+use crate::audit::{Flow, Observations, Stop, Tolerance};
+use crate::fault::{Outcome, Profile, When};
+use tumult_base::Time;
+
+/// The state of a run that concerns its audit.
+#[derive(Debug, Default)]
+pub(super) struct AuditState {
+    pub(super) flows: Vec<Flow>,
+    /// The time at which the workload has ended.
+    idle_since: Option<Time>,
+}
+
+impl Sim {
+    /// Lets the faults of the search end, and background work finish. Clients that record their flows wait themselves.
+    pub(crate) fn settle(&mut self) {
+        let is_due = self.audit.flows.is_empty() && !self.has_failed();
+        let Some(audit) = self.config.search.audit.filter(|_| is_due) else { return };
+        let idle_since = *self.audit.idle_since.insert(self.now());
+        let end = |it: &Outcome| it.healed_at.or(Some(it.injected_at? + it.fault.lasts.unwrap_or_default()));
+        loop {
+            let faults = self.fault_outcomes();
+            let calm = faults.iter().filter(|it| it.fault.is_searched()).filter_map(end).fold(idle_since, Time::max);
+            let until = (calm + audit.settling()).min(self.now() + Duration::from_secs(1));
+            if until <= self.now() || self.cannot_start() || !self.advance_to(until) {
+                return;
+            }
+        }
+    }
+
+    /// Returns whether a server has failed to start so often that the audit need not wait for it.
+    pub(super) fn cannot_start(&self) -> bool {
+        let (faults, limit) =
+            (self.fault_outcomes(), self.config.search.audit.map_or(usize::MAX, |it| it.failed_starts()));
+        self.processes().into_iter().filter_map(|it| self.crash_loop(it, &faults)).any(|(starts, _)| starts >= limit)
+    }
+
+    /// Returns the least duration of DURING. After a long outage of a search, the system gets as much time again.
+    pub(crate) fn time_for_outages(&self) -> Duration {
+        let searched = self.config.plan.iter().flatten().filter(|fault| fault.is_searched() && fault.is_trigger());
+        let ends = searched.filter_map(|fault| match fault.when {
+            When::At(at) => Some(at.since_start() + fault.lasts?.saturating_mul(2)),
+            When::On(_) => None,
+        });
+        ends.max().unwrap_or_default()
+    }
+
+    /// Returns the observations of a run that has ended, if it belongs to `search = "auto"`.
+    pub(super) fn take_observations(&mut self, faults: &[Outcome]) -> Observations {
+        if self.config.search.site.is_none() && self.config.search.audit.is_none() {
+            return Observations::default();
+        }
+        let flows = std::mem::take(&mut self.audit.flows);
+        let mut budgets = self.profiles().map(|profile| self.complete(profile).budget).chain(self.complete_budget());
+        let is_over_budget = budgets.any(|budget| self.excess_over(&budget).is_some());
+        let down = self.processes().into_iter().filter_map(|it| Some((it.0, self.why_down(it, faults)?))).collect();
+        let (world, executables) = (self.run.world.borrow(), self.run.executables.borrow());
+        let clients =
+            world.processes.iter().filter(|(id, it)| it.is_client || executables.incidents.requesters.contains(id));
+        let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
+        Observations {
+            clients: clients.map(|(id, _)| id.0).collect(),
+            surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),
+            tolerance: self.tolerance(),
+            is_over_budget,
+            period: self.faults.period.begun_at..end,
+            calm_since: calm_since(faults).unwrap_or_default(),
+            down,
+            flows,
+        }
+    }
+
+    fn profiles(&self) -> impl Iterator<Item = &Profile> {
+        self.faults.profiles.iter().map(|(profile, _)| profile).chain(&self.faults.profile_of_triggers)
+    }
+
+    fn tolerance(&self) -> Option<Tolerance> {
+        let kinds = self.profiles().flat_map(|profile| profile.weights.entries()).filter(|(_, weight)| *weight > 0);
+        let mut spared = self.profiles().next()?.spared.clone();
+        spared.retain(|name| self.profiles().all(|profile| profile.spared.contains(name)));
+        let stop = kinds.map(|(kind, _)| Stop::from(*kind)).max().unwrap_or_default();
+        Some(Tolerance { stop, grace: self.profiles().filter_map(|profile| profile.grace).max(), spared })
+    }
+
+    /// Says why a server does not run, unless it is only between two starts.
+    fn why_down(&self, process: Process, faults: &[Outcome]) -> Option<String> {
+        let world = self.run.world.borrow();
+        let server = world.processes.get(process);
+        let is_final = server.restart_policy.is_none() || server.has_exceeded_start_limit;
+        if server.is_client || process.index() >= self.declared_first {
+            None
+        } else if is_final && !server.is_alive() {
+            Some(format!("{} has ended, and nothing restarts it", server.name))
+        } else {
+            self.crash_loop(process, faults).map(|(_, why)| why)
+        }
+    }
+}
+
+/// Returns the end of the last fault.
+pub(super) fn calm_since(faults: &[Outcome]) -> Option<Time> {
+    faults.iter().filter_map(|it| it.healed_at.or(it.injected_at)).max()
+}

@@ -1,0 +1,137 @@
+//! Repeats the reads and the failed writes of some passes, in the process of their client.
+
+use std::collections::BTreeSet;
+use std::thread::sleep;
+
+use tumult_scenario::audit::{Answer, Pass, Reading, Readings, Retry};
+use tumult_sim::{Observed, Time};
+
+use super::{POLL, PassState, Task, reading_of, steps};
+use crate::experiment_file::definition::{Client, Request};
+use crate::experiment_file::placeholders::Capture;
+use crate::experiment_file::request::{fetch, quoted};
+use crate::experiment_file::results::Results;
+
+/// Number of passes that are read before each fault, and after it.
+const BEFORE: usize = 3;
+const AFTER: usize = 2;
+/// Number of passes that an undisturbed run reads.
+const SAMPLE: usize = 6;
+/// Maximum number of further passes that are read because they have failed.
+const FAILED_MAX: usize = 4;
+
+/// Completes the record of a client that has sent its last request, if the search wants an audit.
+pub(in crate::experiment_file) fn read_back(client: &'static Client, results: &Observed<Results>) {
+    let Some(Task { audit, faults, retries }) = results.read(|results| results.audit.task.clone()) else { return };
+    while !results.read(|results| results.waiting.is_empty()) {
+        sleep(POLL);
+    }
+    let (mut passes, last, setup) = results.read(|it| (chosen(it, &faults), it.begun, it.captures.clone()));
+    let has_logged_in = results.read(|results| results.audit.logged_in_at.is_some());
+    let (names, written) = (steps::own_captures(client), steps::written_words(client));
+    let reader = Reader { steps: &client.request.0, names, written, login: has_logged_in.then_some(&setup) };
+    let has_reads = reader.steps.iter().any(steps::is_read);
+    let mut controls = if faults.is_empty() && has_reads { reader.controls(last, &setup) } else { vec![] };
+
+    sleep(audit.settling());
+    for state in passes.iter_mut().chain(&mut controls) {
+        state.pass.readings = reader.read(state);
+    }
+    let retried: Vec<_> =
+        passes.iter_mut().filter(|_| retries && has_reads).filter_map(|it| reader.retry(it)).collect();
+    if !retried.is_empty() {
+        sleep(audit.settling());
+    }
+    for (pass, again) in retried {
+        let readings = if again.pass.failure.is_none() { reader.read(&again) } else { Readings::new() };
+        pass.retry = Some(Retry { failure: again.pass.failure, readings });
+    }
+    results.update(|Results { audit, .. }| {
+        audit.passes.extend(passes.into_iter().map(|state| (state.pass.number, state)));
+        (audit.controls, audit.is_complete) = (controls.into_iter().map(|state| state.pass).collect(), true);
+    });
+}
+
+/// Returns the passes that the `faults` have most likely harmed, or without faults a sample.
+fn chosen(results: &Results, faults: &[Time]) -> Vec<PassState> {
+    let all: Vec<&PassState> = results.audit.passes.values().collect();
+    let mut indexes = BTreeSet::from_iter(all.iter().position(|state| state.pass.failure.is_none()));
+    for at in faults {
+        let next = all.partition_point(|state| state.pass.sent[0].start <= *at);
+        indexes.extend(next.saturating_sub(BEFORE)..all.len().min(next + AFTER));
+    }
+    if faults.is_empty() {
+        indexes.extend((0..all.len()).rev().step_by(all.len() / SAMPLE + 1));
+    } else {
+        let failed = |index: usize| all[index].pass.failure.is_some();
+        // Within an outage, most passes have reached nobody.
+        let is_telling = |index: &usize| failed(*index) && (all[*index].pass.acknowledged() > 0 || !failed(index - 1));
+        indexes.extend((1..all.len()).filter(is_telling).take(FAILED_MAX));
+    }
+    indexes.into_iter().map(|index| all[index].clone()).collect()
+}
+
+struct Reader<'a> {
+    steps: &'a [Request],
+    /// The named groups of a complete pass.
+    names: Vec<Capture>,
+    written: BTreeSet<&'a str>,
+    /// The named groups of the setup, if that was repeated.
+    login: Option<&'a [Capture]>,
+}
+
+impl Reader<'_> {
+    /// Sends each beginning of the flow, with numbers after the `last` one.
+    fn controls(&self, last: u64, setup: &[Capture]) -> Vec<PassState> {
+        let control = |(number, len): (u64, usize)| {
+            let mut state = PassState::new(number, setup);
+            // The pass keeps its failure.
+            _ = self.steps[..len].iter().try_for_each(|step| state.send(step).map(drop));
+            state
+        };
+        (last + 1..).zip(0..self.steps.len()).map(control).collect()
+    }
+
+    /// Sends each read for which a pass has the values.
+    fn read(&self, PassState { pass, captures }: &PassState) -> Readings {
+        let mut missing = self.names.clone();
+        missing.retain(|wanted| captures.iter().all(|it| it.name != wanted.name));
+        let reading = |(index, step): (usize, &Request)| {
+            let reading = self.ask(step, pass.number, captures);
+            match self.login {
+                _ if reading.answer == Answer::Status(429) => None,
+                // The second setup may also have named other data, so only a success is evidence.
+                Some(login) if reading.answer.is_denial() => {
+                    let again = self.ask(step, pass.number, &[login, captures].concat());
+                    (again.answer == Answer::Expected).then_some((index, again))
+                }
+                _ => Some((index, reading)),
+            }
+        };
+        self.steps
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| steps::is_read(it) && !it.uses(&missing))
+            .filter_map(reading)
+            .collect()
+    }
+
+    fn ask(&self, step: &Request, number: u64, captures: &[Capture]) -> Reading {
+        match fetch(step, number, captures) {
+            Ok((text, is_expected)) => Reading {
+                answer: if is_expected { Answer::Expected } else { Answer::Mismatch },
+                echo: steps::words(&text).filter(|word| self.written.contains(word)).map(str::to_owned).collect(),
+                text: quoted(&text),
+            },
+            Err(failed) => reading_of(&failed),
+        }
+    }
+
+    /// Repeats the step at which a pass has failed, if that is a write. Returns the pass, and its state afterwards.
+    fn retry<'a>(&self, state: &'a mut PassState) -> Option<(&'a mut Pass, PassState)> {
+        let step = self.steps.get(state.pass.acknowledged()).filter(|step| !steps::is_read(step))?;
+        let mut again = state.clone();
+        _ = again.send(step);
+        Some((&mut state.pass, again))
+    }
+}

@@ -1,0 +1,68 @@
+//! The facts about the steps of a flow that follow from their declarations.
+
+use std::collections::BTreeSet;
+
+use tumult_base::shortened;
+use tumult_scenario::audit::Step;
+
+use crate::experiment_file::definition::{Client, Request};
+use crate::experiment_file::placeholders::{Capture, Placeholders};
+use crate::experiment_file::request::sample_captures;
+
+const SAFE_METHODS: [&str; 5] = ["GET", "HEAD", "PROPFIND", "QUERY", "REPORT"];
+const REDIS_READS: [&str; 10] =
+    ["exists", "get", "hget", "hgetall", "lrange", "mget", "sismember", "smembers", "zrange", "zscore"];
+/// Maximum number of characters in the description of a step.
+const SHOWN: usize = 72;
+/// A shorter word can be a part of a random ID by chance.
+const WORD_MIN: usize = 4;
+
+pub(super) fn of(client: &Client) -> Vec<Step> {
+    let captures = own_captures(client);
+    let values = Placeholders { machine: None, number: Some(1), captures: &captures };
+    let step = |request: &Request| Step {
+        words: shortened(&describe(request), SHOWN),
+        is_read: is_read(request),
+        is_specific: request
+            .texts()
+            .any(|(key, text)| !["expect", "headers"].contains(&key) && values.fill(text) != *text),
+    };
+    client.request.0.iter().map(step).collect()
+}
+
+/// Returns the named groups of a flow without those of its setup, each with a sample value.
+pub(super) fn own_captures(client: &Client) -> Vec<Capture> {
+    let of_setup = client.setup.iter().fold(vec![], |known, step| [sample_captures(step, &known), known].concat());
+    client.request.sample_captures(&of_setup)
+}
+
+pub(super) fn is_read(request: &Request) -> bool {
+    let selects = |sql: &String| sql.split_whitespace().next().is_some_and(|it| it.eq_ignore_ascii_case("SELECT"));
+    request.http.is_some() && SAFE_METHODS.contains(&&*request.method().to_ascii_uppercase())
+        || request.sql.as_ref().is_some_and(selects)
+        || request.has_redis_command(&REDIS_READS)
+}
+
+/// Returns the fixed words in the data that a flow writes.
+pub(super) fn written_words(client: &Client) -> BTreeSet<&str> {
+    let texts = client.request.0.iter().filter(|step| !is_read(step)).flat_map(Request::texts);
+    texts.filter(|(key, _)| ["send", "sql", "redis"].contains(key)).flat_map(|(_, text)| words(text)).collect()
+}
+
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() >= WORD_MIN)
+}
+
+fn describe(request: &Request) -> String {
+    if let Some(url) = &request.http {
+        let path = url.splitn(4, '/').nth(3).and_then(|rest| rest.split('?').next());
+        return format!("{} /{}", request.method().to_ascii_uppercase(), path.unwrap_or_default());
+    }
+    let texts = request.texts().filter(|(key, _)| *key != "expect").flat_map(|(_, text)| text.split_whitespace());
+    let mut words: Vec<&str> = texts.collect();
+    // The path of a program differs between machines.
+    if let Some(program) = words.first_mut() {
+        *program = program.rsplit('/').next().unwrap_or_default();
+    }
+    words.join(" ")
+}
