@@ -79,6 +79,8 @@ pub struct Tolerance {
 pub struct Observations {
     /// The processes that use the system.
     pub clients: BTreeSet<u32>,
+    /// The ready-made servers, whose own files are not under test.
+    pub dependencies: BTreeSet<u32>,
     /// The processes that would follow a surge.
     pub surging: Vec<u32>,
     /// `None` if the test declares no random faults.

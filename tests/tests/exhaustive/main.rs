@@ -4,6 +4,7 @@
 //! SIGMOD 2015), as its test `CounterexampleSuite.scala` lists them. As there, a message takes one step of time, a
 //! process crashes between two steps and does not come back, and losses end some steps before the run does.
 
+mod auto;
 mod broadcast;
 mod cancellation;
 mod commit;

@@ -19,14 +19,14 @@ enum Variant {
     Impatient,
 }
 
-async fn ask(address: &str, request: &str) -> io::Result<String> {
+pub(crate) async fn ask(address: &str, request: &str) -> io::Result<String> {
     let (mut stream, mut reply) = (TcpStream::connect(address).await?, vec![]);
     stream.write_all(request.as_bytes()).await?;
     stream.read_to_end(&mut reply).await?;
     Ok(String::from_utf8(reply).unwrap())
 }
 
-async fn serve(handle: impl AsyncFn(String) -> String + 'static) {
+pub(crate) async fn serve(handle: impl AsyncFn(String) -> String + 'static) {
     let (listener, handle) = (TcpListener::bind("0.0.0.0:1").await.unwrap(), Rc::new(handle));
     while let Ok((mut stream, _)) = listener.accept().await {
         let handle = Rc::clone(&handle);

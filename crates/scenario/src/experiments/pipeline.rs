@@ -245,10 +245,15 @@ impl Pipeline<'_, '_> {
         end
     }
 
-    /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed.
+    /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed, or if
+    /// its search needs no more of the phases.
     fn sample_until(&mut self, until: Time) -> bool {
         let ready_at = self.x.ready_at();
         loop {
+            if self.x.phases.current() >= Some(Phase::During) && self.x.can_end_early() {
+                (self.times.rollback, self.times.end) = (self.times.rollback.min(self.x.now()), self.x.now());
+                return false;
+            }
             let due = |s: &super::experiment::Sampled| {
                 let last = s.series.last_at().unwrap_or(ready_at);
                 last + s.probe.interval()

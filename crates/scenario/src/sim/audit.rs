@@ -3,14 +3,20 @@
 use std::time::Duration;
 
 use super::{PlannedFaultInternals as _, Process, Sim};
-use crate::audit::{Flow, Observations, Stop, Tolerance};
+use crate::audit::{Audit, Flow, Observations, Stop, Tolerance};
 use crate::fault::{Outcome, Profile, When};
-use tumult_base::Time;
+use tumult_base::{ProcessId, Time};
 
 /// The state of a run that concerns its audit.
-#[derive(Debug, Default)]
-pub(super) struct AuditState {
-    pub(super) flows: Vec<Flow>,
+#[derive(Default)]
+#[expect(missing_debug_implementations, reason = "it has a closure")]
+pub struct AuditState {
+    /// The flows that clients have recorded themselves.
+    pub flows: Vec<Flow>,
+    /// The ready-made servers on which the code under test relies.
+    pub dependencies: Vec<Process>,
+    /// Returns whether all flows have worked since a time. Only a test without checks of its own has it.
+    pub works_since: Option<Box<dyn Fn(Time) -> bool>>,
     /// The time at which the workload has ended.
     idle_since: Option<Time>,
 }
@@ -35,8 +41,18 @@ impl Sim {
     /// Returns whether a server has failed to start so often that the audit need not wait for it.
     pub(super) fn cannot_start(&self) -> bool {
         let (faults, limit) =
-            (self.fault_outcomes(), self.config.search.audit.map_or(usize::MAX, |it| it.failed_starts()));
+            (self.fault_outcomes(), self.config.search.audit.map_or(usize::MAX, Audit::failed_starts));
         self.processes().into_iter().filter_map(|it| self.crash_loop(it, &faults)).any(|(starts, _)| starts >= limit)
+    }
+
+    /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search.
+    pub(crate) fn can_end_early(&self) -> bool {
+        let is_brief = self.config.search.audit == Some(Audit::Brief) && self.has_searched_fault();
+        self.audit.works_since.as_ref().filter(|_| is_brief).is_some_and(|works_since| {
+            let faults = self.fault_outcomes();
+            faults.iter().all(|it| it.injected_at.is_some() && !it.is_active())
+                && calm_since(&faults).is_some_and(works_since)
+        })
     }
 
     /// Returns the least duration of DURING. After a long outage of a search, the system gets as much time again.
@@ -62,9 +78,11 @@ impl Sim {
         let clients =
             world.processes.iter().filter(|(id, it)| it.is_client || executables.incidents.requesters.contains(id));
         let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
+        let presets = self.extras.readers.servers().filter(|server| executables.launched.contains(&ProcessId(*server)));
         Observations {
             clients: clients.map(|(id, _)| id.0).collect(),
             surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),
+            dependencies: self.audit.dependencies.iter().map(|it| it.0).chain(presets).collect(),
             tolerance: self.tolerance(),
             is_over_budget,
             period: self.faults.period.begun_at..end,
@@ -90,7 +108,7 @@ impl Sim {
     fn why_down(&self, process: Process, faults: &[Outcome]) -> Option<String> {
         let world = self.run.world.borrow();
         let server = world.processes.get(process);
-        let is_final = server.restart_policy.is_none() || server.has_exceeded_start_limit;
+        let is_final = server.restart_policy.is_none_or(|it| it.limit.is_some() && server.has_exceeded_start_limit);
         if server.is_client || process.index() >= self.declared_first {
             None
         } else if is_final && !server.is_alive() {

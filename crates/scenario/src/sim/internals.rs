@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
-use crate::audit::{Audit, Flow};
+use super::{AuditState, Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
+use crate::audit::Audit;
 use crate::data::{Data, Scope};
 use crate::fault::Outcome;
 use crate::fault::Profile;
@@ -76,8 +76,8 @@ pub trait SimInternals {
     /// Returns the audit that the search asks for.
     fn audit(&self) -> Option<Audit>;
 
-    /// Hands the record of a client to that audit.
-    fn add_flow(&mut self, flow: Flow);
+    /// Returns the facts that a test can add to that audit.
+    fn audit_state(&mut self) -> &mut AuditState;
 
     /// Returns whether a server has failed to start so often that the audit need not wait for it.
     fn cannot_start(&self) -> bool;
@@ -199,8 +199,8 @@ impl SimInternals for Sim {
         self.config.search.audit
     }
 
-    fn add_flow(&mut self, flow: Flow) {
-        self.audit.flows.push(flow);
+    fn audit_state(&mut self) -> &mut AuditState {
+        &mut self.audit
     }
 
     fn cannot_start(&self) -> bool {

@@ -75,6 +75,7 @@ use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
 use tumult_runtime::runtime::{Factory, Guard, Locator, Run};
 
+pub use audit::AuditState;
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
@@ -135,7 +136,7 @@ pub struct Sim {
     hooks: Rc<RunHooks>,
     config: SimConfig,
     extras: Extras,
-    audit: audit::AuditState,
+    audit: AuditState,
     race_traits: crate::races::Traits,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
@@ -219,7 +220,7 @@ impl Sim {
             hooks,
             config,
             extras: Extras::default(),
-            audit: audit::AuditState::default(),
+            audit: AuditState::default(),
             race_traits: crate::races::Traits::default(),
             observed: vec![],
             faults: faults::Faults::default(),

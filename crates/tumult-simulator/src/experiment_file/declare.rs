@@ -53,6 +53,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     }
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
+    audit::allow_early_end(x, definition, clients.values().cloned().collect());
 
     run_with_epilogue(x, |sim| {
         let audited: Vec<_> = clients.values().filter(|_| first.get().is_none()).collect();

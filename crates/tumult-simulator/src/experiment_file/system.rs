@@ -37,6 +37,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             sim.disk(*process, definition.disks.config(definition.disk));
         }
         server.port.inspect(|port| publish(sim, port.get(), (processes[0], server.kind.port())));
+        sim.audit_state().dependencies.extend(processes);
         all.push(declared);
     }
     for machine in &definition.machines {

@@ -35,6 +35,8 @@ class Database:
         messages = []
         while kind != b"Z":
             kind, length = self.reader.read(1), int.from_bytes(self.reader.read(4), "big")
+            if not kind:
+                raise ConnectionError
             messages.append((kind, self.reader.read(length - 4)))
         if errors := [body for kind, body in messages if kind == b"E"]:
             raise Conflict(errors[0])
@@ -122,6 +124,11 @@ def order(db: Database, name: str) -> None:
     db(f"INSERT INTO jobs VALUES ('{name}')")
 
 
+def ship(db: Database, name: str) -> None:
+    db(f"INSERT INTO users VALUES ('{name}')")
+    order(db, name)
+
+
 def work(db: Database, _: str) -> None:
     for name in db(f"SELECT name FROM jobs LIMIT 1{LOCK}"):
         db(f"INSERT INTO users VALUES ('{name}')")
@@ -160,9 +167,17 @@ def handle(name: str, argument: str = "") -> tuple[int, str]:
         pool.append(db)
 
 
+def handle_despite_faults(name: str, argument: str = "") -> tuple[int, str]:
+    try:
+        return handle(name, argument)
+    except OSError:
+        pool.clear()
+        return handle(name, argument) if "resend" in OPTIONS else (200 if "optimistic" in OPTIONS else 503, "")
+
+
 def answer(descriptor: int) -> None:
     if request := os.read(descriptor, 4096).decode():
-        status, body = handle(*request.split()[1].split("/")[1:])
+        status, body = handle_despite_faults(*request.split()[1].split("/")[1:])
         os.write(descriptor, f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     os.close(descriptor)
 

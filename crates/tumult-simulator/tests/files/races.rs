@@ -15,7 +15,7 @@ fn machine(name: &str, options: &str) -> String {
 }
 
 /// Returns a file whose client requests these `paths` in turn.
-fn file(paths: &str, options: &str) -> String {
+pub(crate) fn file(paths: &str, options: &str) -> String {
     let method = |path| if path == "show" { "GET" } else { "POST" };
     let steps =
         paths.split(' ').map(|path| format!("{{ http = 'http://web:8000/{path}', method = '{}' }}", method(path)));

@@ -84,6 +84,18 @@ impl Record {
     }
 }
 
+/// Lets the phases end once all flows work again, unless the file has checks that need them.
+pub(super) fn allow_early_end(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
+    let works = |Results { audit, .. }: &Results, since: Time| {
+        let first = audit.passes.values().nth_back(Pass::STREAK - 1);
+        audit.failure().is_none() && first.is_some_and(|state| state.pass.sent[0].start > since)
+    };
+    if !definition.has_checks() && !clients.is_empty() {
+        sim.audit_state().works_since =
+            Some(Box::new(move |since| clients.iter().all(|it| it.read(|it| works(it, since)))));
+    }
+}
+
 /// Lets the workload continue after POST until all flows work, or until the audit gives up.
 pub(super) fn await_recovery(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>]) {
     let Some(audit) = sim.audit() else { return };
@@ -119,7 +131,7 @@ pub(super) fn collect(sim: &mut Sim, clients: &[&Observed<Results>]) {
     for results in clients.iter().filter(|results| results.read(|results| results.audit.task.is_some())) {
         let process = results.read(|results| sim.process_named(&results.client.name));
         while !results.read(|results| results.audit.is_complete) && sim.is_running(process) && advance(sim) {}
-        sim.add_flow(results.read(|Results { client, audit, .. }| Flow {
+        sim.audit_state().flows.push(results.read(|Results { client, audit, .. }| Flow {
             client: process.0,
             steps: steps::of(client),
             passes: audit.passes.values().map(|state| state.pass.clone()).collect(),

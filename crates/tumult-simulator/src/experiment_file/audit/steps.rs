@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tumult_base::shortened;
 use tumult_scenario::audit::Step;
 
 use crate::experiment_file::definition::{Client, Request};
@@ -12,8 +11,8 @@ use crate::experiment_file::request::sample_captures;
 const SAFE_METHODS: [&str; 5] = ["GET", "HEAD", "PROPFIND", "QUERY", "REPORT"];
 const REDIS_READS: [&str; 10] =
     ["exists", "get", "hget", "hgetall", "lrange", "mget", "sismember", "smembers", "zrange", "zscore"];
-/// Maximum number of characters in the description of a step.
-const SHOWN: usize = 72;
+/// Number of characters that the description of a long step keeps at each end.
+const SHOWN: usize = 32;
 /// A shorter word can be a part of a random ID by chance.
 const WORD_MIN: usize = 4;
 
@@ -21,7 +20,7 @@ pub(super) fn of(client: &Client) -> Vec<Step> {
     let captures = own_captures(client);
     let values = Placeholders { machine: None, number: Some(1), captures: &captures };
     let step = |request: &Request| Step {
-        words: shortened(&describe(request), SHOWN),
+        words: describe(request),
         is_read: is_read(request),
         is_specific: request
             .texts()
@@ -38,9 +37,10 @@ pub(super) fn own_captures(client: &Client) -> Vec<Capture> {
 
 pub(super) fn is_read(request: &Request) -> bool {
     let selects = |sql: &String| sql.split_whitespace().next().is_some_and(|it| it.eq_ignore_ascii_case("SELECT"));
-    request.http.is_some() && SAFE_METHODS.contains(&&*request.method().to_ascii_uppercase())
+    let is_safe = request.http.is_some() && SAFE_METHODS.contains(&&*request.method().to_ascii_uppercase())
         || request.sql.as_ref().is_some_and(selects)
-        || request.has_redis_command(&REDIS_READS)
+        || request.has_redis_command(&REDIS_READS);
+    request.only_reads.unwrap_or(is_safe)
 }
 
 /// Returns the fixed words in the data that a flow writes.
@@ -54,6 +54,14 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn describe(request: &Request) -> String {
+    let mut text: Vec<char> = full_description(request).chars().collect();
+    if text.len() > 2 * SHOWN + 1 {
+        text.splice(SHOWN..text.len() - SHOWN, ['…']);
+    }
+    text.into_iter().collect()
+}
+
+fn full_description(request: &Request) -> String {
     if let Some(url) = &request.http {
         let path = url.splitn(4, '/').nth(3).and_then(|rest| rest.split('?').next());
         return format!("{} /{}", request.method().to_ascii_uppercase(), path.unwrap_or_default());

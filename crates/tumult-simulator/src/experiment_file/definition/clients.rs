@@ -106,6 +106,9 @@ pub(in crate::experiment_file) struct Request {
     /// `GET`. The request may still fail in other ways.
     #[serde(default)]
     pub(crate) never_wrong: bool,
+    /// Whether the request changes nothing, so that `search = "auto"` can repeat it. Default: yes for a `GET`, a `SELECT`
+    /// and the like.
+    pub(crate) only_reads: Option<bool>,
     /// The values of `{machine}`. Requests use them round-robin, and each retry moves on to the next one.
     #[serde(default)]
     pub(crate) machines: Names,

@@ -49,9 +49,8 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
 
 /// Returns whether a disk belongs to the code under test. The request search cuts the power of ready-made servers.
 fn is_tested(survey: &Survey<'_>, process: u32) -> bool {
-    let (launched, presets) = (&survey.run.executables.launched, &survey.run.listing.races.readable);
-    let is_dependency = launched.contains(&process) && presets.contains(&process);
-    !is_dependency && (survey.oracle == Oracle::Test || survey.oracle.can_stop(survey.run, process))
+    !survey.run.listing.observations.dependencies.contains(&process)
+        && (survey.oracle == Oracle::Test || survey.oracle.can_stop(survey.run, process))
 }
 
 /// Returns the items by their passes. Each pass covers the whole list evenly, and the first one has its end.

@@ -20,6 +20,7 @@ use effects::Laws;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::{Cause, Failure, intern_str};
 use tumult_scenario::audit::Flow;
+use tumult_scenario::fault::What;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 
 pub(in crate::search) const NO_RESTART: &str = "NO_RESTART";
@@ -77,7 +78,7 @@ impl Auditor {
                 && !readings::shows_writes(flow)
                 && !usual.laws.cover(flow)
             {
-                let fix = "add a `GET` step that reads the data of its own `{n}`, or a `verify`";
+                let fix = "add a step that reads its data back, with `only_reads = true` unless it is a `GET`";
                 ledger.miss(Obligation::Comparison, name, &|| {
                     format!("nothing shows whether `{}` takes effect; {fix}", write.words)
                 });
@@ -95,10 +96,11 @@ impl Auditor {
             return run.ledger.miss(Obligation::Search, "audit", &why);
         };
         run.ledger.meet(Obligation::Check, "the undisturbed run", 1);
+        let has_clock_fault = run.plan.iter().any(|fault| matches!(fault.what, What::Clock(..)));
         let (flows, mut anomalies) = (flows::of(run), recovery::of_machines(run, &usual.ended));
         for (flow, other) in flows.iter().filter_map(|flow| Some((flow, flows::counterpart(flow, &usual.flows)?))) {
             anomalies.extend(recovery::of_flow(flow, other, run.listing.observations.calm_since, audit));
-            anomalies.extend(readings::compare(flow, other));
+            anomalies.extend(readings::compare(flow, other, has_clock_fault));
         }
         anomalies.extend(usual.laws.check(run, &flows));
         // The others mostly follow from the gravest one.

@@ -11,12 +11,14 @@ struct Stages<'a> {
     usual: &'a Flow,
     /// The reads that give each complete pass the same reply.
     stable: BTreeSet<usize>,
+    /// Whether a clock has jumped, which can reorder a reply so that it no longer matches its pattern.
+    may_be_reordered: bool,
 }
 
 impl<'a> Stages<'a> {
     /// A list counts only if it shows every pass, and if the other run has no more `passes`, which could fill its page.
     fn of(usual: &'a Flow, passes: usize) -> Self {
-        let mut stages = Self { usual, stable: BTreeSet::new() };
+        let mut stages = Self { usual, stable: BTreeSet::new(), may_be_reordered: false };
         let Some(first) = stages.after(usual.steps.len()) else { return stages };
         let fits_page = passes <= usual.passes.len();
         let is_stable = |(step, reading): &(&usize, &Reading)| {
@@ -35,7 +37,9 @@ impl<'a> Stages<'a> {
     }
 
     fn are_alike(&self, step: usize, one: &Reading, other: &Reading) -> bool {
-        one.answer == other.answer && (one.echo == other.echo || !self.usual.steps[step].is_specific)
+        let is_reordered = self.may_be_reordered
+            && [one, other].iter().all(|it| matches!(it.answer, Answer::Expected | Answer::Mismatch));
+        (one.answer == other.answer || is_reordered) && (one.echo == other.echo || !self.usual.steps[step].is_specific)
     }
 
     /// Returns the first read that differs from the one after a number of `steps`, and describes both replies.
@@ -111,10 +115,11 @@ pub(super) fn shows_writes(usual: &Flow) -> bool {
 }
 
 /// Finds the passes whose data is not that after their acknowledged steps, with or without the whole of a failed one.
-pub(super) fn compare(flow: &Flow, usual: &Flow) -> Vec<Anomaly> {
+pub(super) fn compare(flow: &Flow, usual: &Flow, has_clock_fault: bool) -> Vec<Anomaly> {
     if latest_failure(flow).is_some_and(|(_, reply)| reply.answer.is_error()) {
         return vec![];
     }
     let stages = Stages::of(usual, flow.passes.iter().filter(|pass| pass.acknowledged() > 0).count());
+    let stages = Stages { may_be_reordered: has_clock_fault, ..stages };
     flow.passes.iter().filter_map(|pass| stages.judge(pass)).collect()
 }

@@ -1,0 +1,58 @@
+"""A service that keeps a file for each note. The arguments select variants."""
+
+import _socket
+import os
+import sys
+
+OPTIONS = set(sys.argv[1:])
+SESSION = os.urandom(8).hex()
+
+
+def sync(path: str) -> None:
+    if "unsynced" not in OPTIONS:
+        descriptor = os.open(path, os.O_RDONLY)
+        os.fsync(descriptor)
+        os.close(descriptor)
+
+
+def save(name: str, text: str) -> None:
+    draft = name if "in-place" in OPTIONS else "draft"
+    with open(draft, "w") as file:
+        file.write(text)
+    sync(draft)
+    os.rename(draft, name)
+    sync(".")
+
+
+def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
+    if session == "login":
+        return 200, SESSION
+    if session != SESSION and "sessions" in OPTIONS:
+        return 401, ""
+    if method == "GET":
+        return (200, open(name).read()) if os.path.exists(name) else (404, "")
+    if method == "POST" and "reserves" in OPTIONS:
+        if os.path.exists(f"{name}.taken"):
+            return 409, ""
+        save(f"{name}.taken", "")
+    save(name, text)
+    return 200, ""
+
+
+if "pid-file" in OPTIONS:
+    open("pid", "x").close()
+listener = _socket.socket()
+listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
+listener.bind((b"0.0.0.0", 8000))
+listener.listen(64)
+while True:
+    descriptor, _ = listener._accept()
+    try:
+        request = os.read(descriptor, 4096).decode()
+        method, path = request.split()[:2]
+        text = request.partition("\r\n\r\n")[2] or ("" if method == "GET" else os.read(descriptor, 4096).decode())
+        status, body = handle(method, *path.split("/")[1:], text)
+        os.write(descriptor, f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+    except (ConnectionError, ValueError):
+        pass
+    os.close(descriptor)

@@ -1,0 +1,150 @@
+//! `search = "auto"` against a model of a shop that sends a mail for each order. Its test declares no check.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tumult_sim::fault::{Budget, FaultKind, Profile, load_factor};
+use tumult_sim::net::TcpConfig;
+use tumult_sim::search::{Found, Search};
+use tumult_sim::time::{sleep, timeout};
+use tumult_sim::{Fault, Sim, disk, task};
+
+use crate::races::{ask, serve};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy, PartialEq)]
+enum Shop {
+    /// It fails the order if the mail fails.
+    Honest,
+    /// It ignores that failure.
+    Careless,
+    /// It never sends another mail after that failure.
+    Wedged,
+    /// It repeats the mail from its memory, after a long backoff.
+    Persistent,
+    /// It refuses to start if its lock file exists.
+    Locked,
+}
+
+async fn post(machine: &str, path: &str) -> bool {
+    let (address, request) = (format!("{machine}:1"), format!("POST {path} HTTP/1.1\r\n\r\n"));
+    matches!(timeout(SECOND, ask(&address, &request)).await, Ok(Ok(reply)) if reply.contains(" 200 "))
+}
+
+fn reply(has_succeeded: bool) -> String {
+    format!("HTTP/1.1 {} -\r\nContent-Length: 0\r\n\r\n", if has_succeeded { 200 } else { 500 })
+}
+
+async fn web(shop: Shop) {
+    if shop == Shop::Locked && (disk::read("/lock").await.is_ok() || disk::write("/lock", "1").await.is_err()) {
+        return;
+    }
+    let is_wedged = Rc::new(Cell::new(false));
+    serve(async move |request| {
+        let path = request.split(' ').nth(1).unwrap_or_default().replace("orders", "mails");
+        if shop == Shop::Persistent {
+            task::spawn(async move {
+                while !post("mailer", &path).await {
+                    sleep(40 * SECOND).await;
+                }
+            });
+            return reply(true);
+        }
+        let is_sent = !is_wedged.get() && post("mailer", &path).await;
+        is_wedged.set(!is_sent && shop == Shop::Wedged);
+        reply(is_sent || shop == Shop::Careless)
+    })
+    .await;
+}
+
+fn run(sim: &mut Sim, shop: Shop) {
+    sim.tcp(TcpConfig::default().split(0.0));
+    sim.process("mailer", || serve(async |_| reply(true)));
+    sim.process("web", move || web(shop));
+    let pause = if shop == Shop::Wedged { 20 * SECOND } else { SECOND };
+    sim.client("user", async move {
+        for number in 1..=8 {
+            sleep(pause / load_factor()).await;
+            post("web", &format!("/orders/{number}")).await;
+        }
+    });
+    sim.run();
+}
+
+fn search(shop: Shop, limits: fn(&mut Sim)) -> Found {
+    Search::new("shop").seeds(8).auto().run(|sim: &mut Sim| {
+        limits(sim);
+        run(sim, shop);
+    })
+}
+
+#[track_caller]
+fn assert_finds(found: &Found, parts: &[&str]) {
+    let report = found.report().unwrap_or_else(|| panic!("{:?}", found.notes()));
+    assert!(parts.iter().all(|part| report.contains(part)), "{report}");
+}
+
+#[tumult_sim::test(search = "auto", seeds = 8)]
+fn honest_shop_passes(sim: &mut Sim) {
+    run(sim, Shop::Honest);
+}
+
+#[test]
+fn pass_says_what_was_tried() {
+    let found = search(Shop::Honest, |_| ());
+    let (note, parts) =
+        (&found.notes()[0], ["no new failure mode\n", "request faults: ", "races: ", "operational faults: "]);
+    assert!(parts.iter().all(|part| note.contains(part)) && !note.contains("remaining"), "{note}");
+}
+
+#[test]
+fn lost_call_is_one_finding_that_replays() {
+    let found = search(Shop::Careless, |_| ());
+    assert_finds(
+        &found,
+        &["1 new failure mode", "LOST_EFFECT an acknowledged request lacks its `POST /mails/*`", "TRIGGER on "],
+    );
+    let replay =
+        |shop| Search::new("shop").replay(found.token().unwrap()).unwrap().run(move |sim: &mut Sim| run(sim, shop));
+    assert_eq!([replay(Shop::Careless).failure(), replay(Shop::Honest).failure()], [found.failure(), None]);
+}
+
+#[test]
+fn flow_must_work_again() {
+    assert_finds(&search(Shop::Wedged, |_| ()), &["NO_RECOVERY `POST /orders/*` keeps failing"]);
+}
+
+#[test]
+fn machine_must_start_again() {
+    assert_finds(&search(Shop::Locked, |_| ()), &["NO_RESTART web stays down"]);
+}
+
+#[test]
+fn late_call_is_lost_only_if_its_machine_may_stop() {
+    assert_finds(&search(Shop::Persistent, |_| ()), &["LOST_EFFECT"]);
+    let limits: [fn(&mut Sim); 3] = [
+        |sim| sim.budget(Budget::new().max_dead(0)),
+        |sim| sim.draw_faults(Profile::none().weight(FaultKind::Partition, 1), SECOND),
+        |sim| sim.draw_faults(Profile::none().weight(FaultKind::PowerLoss, 1).spare("web").spare("user"), SECOND),
+    ];
+    for limit in limits {
+        assert_eq!(search(Shop::Persistent, limit).report(), None);
+    }
+}
+
+#[test]
+fn surge_changes_the_load_of_one_client_while_it_lasts() {
+    let mut sim = Sim::new(1);
+    let factors = async || {
+        sleep(SECOND).await;
+        let during = load_factor();
+        sleep(2 * SECOND).await;
+        [during, load_factor()]
+    };
+    let clients = ["hit", "other"].map(|name| sim.client(name, factors));
+    sim.fault(Fault::surge(clients[0], 7).lasting(2 * SECOND));
+    let report = sim.run();
+    assert_eq!(clients.map(|client| *report.output::<[u32; 2]>(client).unwrap()), [[7, 1], [1, 1]]);
+}
