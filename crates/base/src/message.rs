@@ -64,7 +64,7 @@ pub struct Operation {
     pub parts: Vec<String>,
     /// Its class.
     pub verb: Verb,
-    /// The tables, keys or paths that it asks to change. Reports choose their lines by them; no verdict may depend on them.
+    /// The tables, keys or paths that it asks to change. They select and name; only the server knows what has changed.
     pub targets: Vec<String>,
 }
 

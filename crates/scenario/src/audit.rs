@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::fault::FaultKind;
 use tumult_base::Time;
 
+/// The methods of HTTP that only ask for data.
+pub const SAFE_METHODS: [&str; 6] = ["GET", "HEAD", "OPTIONS", "PROPFIND", "QUERY", "REPORT"];
+
 /// The time that a run gives its system to recover, before it is compared with an undisturbed run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Audit {
@@ -29,11 +32,6 @@ impl Audit {
     /// Returns the time for background work after the last request.
     pub const fn settling(self) -> Duration {
         if matches!(self, Self::Brief) { Duration::from_secs(2) } else { Self::LONG }
-    }
-
-    /// Returns the number of failed starts in a row that end the wait. They can take much real time.
-    pub const fn failed_starts(self) -> usize {
-        if matches!(self, Self::Brief) { 3 } else { 20 }
     }
 }
 
@@ -108,8 +106,8 @@ pub struct Flow {
     pub passes: Vec<Pass>,
     /// Passes that end early on purpose, to show the data after each step. Only an undisturbed run has them.
     pub controls: Vec<Pass>,
-    /// Whether the client has repeated its setup, to log in again.
-    pub has_repeated_setup: bool,
+    /// Whether the client may have sent further writes: other attempts of a step, or its setup for a second login.
+    pub has_repetitions: bool,
 }
 
 /// One request of a flow.

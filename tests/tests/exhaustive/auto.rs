@@ -7,7 +7,7 @@ use std::time::Duration;
 use tumult_sim::fault::{Budget, FaultKind, Profile, load_factor};
 use tumult_sim::net::TcpConfig;
 use tumult_sim::search::{Found, Search};
-use tumult_sim::time::{sleep, timeout};
+use tumult_sim::time::{now, sleep, timeout};
 use tumult_sim::{Fault, Sim, disk, task};
 
 use crate::races::{ask, serve};
@@ -132,6 +132,39 @@ fn late_call_is_lost_only_if_its_machine_may_stop() {
     for limit in limits {
         assert_eq!(search(Shop::Persistent, limit).report(), None);
     }
+}
+
+#[test]
+fn overload_must_end_with_its_surge() {
+    // The server has time for the usual load, but not for a backlog of requests whose clients have given up.
+    let search = |backlog_max: u32| {
+        Search::new("overload").auto().fail_fast().run(move |sim: &mut Sim| {
+            sim.tcp(TcpConfig::default().split(0.0));
+            sim.focus("user");
+            let web = sim.process("web", move || {
+                let idle_at = Cell::new(now());
+                serve(async move |_| {
+                    let wait = idle_at.get().saturating_since(now());
+                    if wait > SECOND / 4 * backlog_max {
+                        return reply(false);
+                    }
+                    idle_at.set(now() + wait + SECOND / 2);
+                    sleep(wait + SECOND / 2).await;
+                    reply(true)
+                })
+            });
+            sim.spare(web);
+            sim.client("user", async {
+                for _ in 0..300 {
+                    sleep(SECOND / 2 / load_factor()).await;
+                    task::spawn(post("web", "/orders"));
+                }
+            });
+            sim.run();
+        })
+    };
+    assert_finds(&search(u32::MAX), &["NO_RECOVERY", "surge user 10 for 2s"]);
+    assert_eq!(search(1).report(), None);
 }
 
 #[test]

@@ -7,6 +7,10 @@ use crate::audit::{Audit, Flow, Observations, Stop, Tolerance};
 use crate::fault::{Outcome, Profile, When};
 use tumult_base::{ProcessId, Time};
 
+/// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
+const FAILED_STARTS: usize = 3;
+const BACKOFF: Duration = Duration::from_secs(20);
+
 /// The state of a run that concerns its audit.
 #[derive(Default)]
 #[expect(missing_debug_implementations, reason = "it has a closure")]
@@ -32,17 +36,35 @@ impl Sim {
             let faults = self.fault_outcomes();
             let calm = faults.iter().filter(|it| it.fault.is_searched()).filter_map(end).fold(idle_since, Time::max);
             let until = (calm + audit.settling()).min(self.now() + Duration::from_secs(1));
-            if until <= self.now() || self.cannot_start() || !self.advance_to(until) {
+            if until <= self.now() || !self.advance_in_audit(until) {
                 return;
             }
         }
     }
 
-    /// Returns whether a server has failed to start so often that the audit need not wait for it.
-    pub(super) fn cannot_start(&self) -> bool {
-        let (faults, limit) =
-            (self.fault_outcomes(), self.config.search.audit.map_or(usize::MAX, Audit::failed_starts));
-        self.processes().into_iter().filter_map(|it| self.crash_loop(it, &faults)).any(|(starts, _)| starts >= limit)
+    /// Runs until `limit`. Returns false if the run has failed, or if a server has failed to start for long enough.
+    ///
+    /// Starts take much real time, so a server that keeps failing gets a longer delay, as under an orchestrator.
+    pub(super) fn advance_in_audit(&mut self, limit: Time) -> bool {
+        let faults = self.fault_outcomes();
+        let is_calm = !faults.iter().any(|it| it.fault.is_searched() && it.is_active());
+        let patience =
+            self.config.search.audit.filter(|it| *it == Audit::Patient).map_or(Duration::ZERO, Audit::recovery);
+        for server in self.processes() {
+            if self.crash_loop(server, &faults).is_some_and(|(starts, _)| is_calm && starts >= FAILED_STARTS) {
+                if calm_since(&faults).is_some_and(|calm| self.now() >= calm + patience) {
+                    return false;
+                }
+                let mut world = self.run.world.borrow_mut();
+                world
+                    .processes
+                    .get_mut(server)
+                    .restart_policy
+                    .iter_mut()
+                    .for_each(|it| it.delay = it.delay.max(BACKOFF));
+            }
+        }
+        self.advance_to(limit)
     }
 
     /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search.

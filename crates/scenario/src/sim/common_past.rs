@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
-use crate::audit::Audit;
 use crate::fault::{PlannedFault, Style, replaceable_before};
 use crate::races::Staging;
 use tumult_base::{Choices, Time};
@@ -42,7 +41,7 @@ fn of_servers(config: &SimConfig) -> Option<SimConfig> {
 fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search =
         SearchOptions { style: Style::AsIs, budgeted: false, lists_requests: config.needs_tap(), ..options(config) };
-    search.skips_random_faults = false;
+    (search.skips_random_faults, search.audit) = (false, None);
     search.redraws = search.split_redraws().0.to_vec();
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();
@@ -59,7 +58,6 @@ fn options(config: &SimConfig) -> SearchOptions {
         request_at: None,
         inspection: None,
         site: None,
-        audit: config.search.audit.and(Some(Audit::Brief)),
         staging: config.search.staging.as_ref().map(|it| Staging::without_race(it.entrances.clone())),
         ..config.search.clone()
     }

@@ -79,8 +79,8 @@ pub trait SimInternals {
     /// Returns the facts that a test can add to that audit.
     fn audit_state(&mut self) -> &mut AuditState;
 
-    /// Returns whether a server has failed to start so often that the audit need not wait for it.
-    fn cannot_start(&self) -> bool;
+    /// Runs until `limit`. Returns false if the run has failed, or if a server has failed to start for long enough.
+    fn advance_in_audit(&mut self, limit: Time) -> bool;
 
     /// Runs until the data of a server is read. Returns `None` if it has no reader, or if the run fails.
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>>;
@@ -203,8 +203,8 @@ impl SimInternals for Sim {
         &mut self.audit
     }
 
-    fn cannot_start(&self) -> bool {
-        Self::cannot_start(self)
+    fn advance_in_audit(&mut self, limit: Time) -> bool {
+        Self::advance_in_audit(self, limit)
     }
 
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>> {

@@ -177,7 +177,11 @@ impl Sim {
 
     /// Collects the outcome after the test function has returned.
     fn outcome(&mut self, failure: Option<Failure>, has_unused_reserve: bool) -> RunOutcome {
-        let servers = failure.as_ref().map(|failure| self.server_states(failure)).unwrap_or_default();
+        // The search may yet fail an audited run, whose report then needs the crashes and the output.
+        let undecided = || Failure { cause: Cause::Undecided { what: String::new() }, at: self.now(), process: None };
+        let pending = self.config.search.audit.map(|_| undecided());
+        let reported = failure.as_ref().or(pending.as_ref());
+        let servers = reported.map(|failure| self.server_states(failure)).unwrap_or_default();
         let (edges, recording) = (self.run.edges.take(), self.recording());
         let histories =
             if recording.is_some() { self.histories.iter().map(|history| history.export()).collect() } else { vec![] };
@@ -196,7 +200,7 @@ impl Sim {
         let observations = self.take_observations(&faults);
         let (roles, listing) = (self.roles(), Listing { observations, ..self.take_listing() });
         let (budget, crash_points) = (self.budget_verdict(), self.take_crash_points());
-        let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
+        let mut executables = self.executables_outcome(reported.filter(|_| recording.is_some()));
         executables.stuck = servers.stuck;
         executables.output.extend(servers.output);
         let mut world = self.run.world.borrow_mut();

@@ -73,9 +73,15 @@ fn failed_write_must_have_all_of_its_effect_or_none() {
 }
 
 #[test]
-fn machine_must_start_again() {
-    search(&notes("pid-file"), &[FAIL_FAST, ("TUMULT_FOCUS", "GET")])
-        .assert_finding("NO_RESTART web stays down", "FileExistsError");
+fn machine_must_start_again_but_may_wait_for_a_lease() {
+    let restarted = |options| search(&notes(options), &[FAIL_FAST, ("TUMULT_FOCUS", "GET")]);
+    restarted("pid-file").assert_finding("NO_RESTART web stays down", "FileExistsError");
+    let slow = restarted("lease");
+    assert!(
+        slow.code == 0 && ["1 for review", "recovers slowly"].iter().all(|it| slow.report.contains(it)),
+        "{}",
+        slow.report
+    );
 }
 
 #[test]
@@ -95,6 +101,7 @@ fn flow_that_shows_nothing_does_not_pass_silently() {
     let briefly = |from, to| search(&changed(&notes(""), from, to), &[("TUMULT_TIME", "1ms")]);
     briefly("{n}' }", "{n}', expect = 'third' }")
         .assert_fails_with(&["fails without any fault of the search: no `third`"]);
+    briefly("<session>.+", "<session>none").assert_fails_with(&["because its setup fails"]);
     let blind = briefly("{n}' }", "{n}', only_reads = false }");
     assert!(blind.code == 0 && blind.report.contains("nothing shows whether `POST "), "{}", blind.report);
 }

@@ -3,6 +3,7 @@
 import _socket
 import os
 import sys
+import time
 
 OPTIONS = set(sys.argv[1:])
 SESSION = os.urandom(8).hex()
@@ -41,6 +42,9 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
 
 if "pid-file" in OPTIONS:
     open("pid", "x").close()
+if "lease" in OPTIONS:
+    assert not os.path.exists("lease") or time.time() > os.stat("lease").st_mtime + 50
+    save("lease", "")
 listener = _socket.socket()
 listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
 listener.bind((b"0.0.0.0", 8000))

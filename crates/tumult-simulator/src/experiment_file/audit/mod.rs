@@ -107,10 +107,12 @@ pub(super) fn await_recovery(sim: &mut Sim, definition: &Definition, clients: &[
     }
     let start = sim.now();
     let is_recovering = |results: &Results, now: Time| {
-        let is_pending = results.waiting.values().any(|begun| *begun <= start);
+        let is_pending = results.begun == 0 || results.waiting.values().any(|begun| *begun <= start);
         (is_pending || results.audit.failure().is_some()) && now < start + audit.recovery() + results.client.every.0
     };
-    while clients.iter().any(|it| it.read(|results| is_recovering(results, sim.now()))) && advance(sim) {}
+    while clients.iter().any(|it| it.read(|results| is_recovering(results, sim.now())))
+        && sim.advance_in_audit(sim.now() + POLL)
+    {}
 }
 
 /// Repeats the setup of a client that is denied after the faults, because many services keep their sessions in memory.
@@ -130,18 +132,21 @@ pub(super) fn log_in_again(client: &Client, results: &Observed<Results>) {
 pub(super) fn collect(sim: &mut Sim, clients: &[&Observed<Results>]) {
     for results in clients.iter().filter(|results| results.read(|results| results.audit.task.is_some())) {
         let process = results.read(|results| sim.process_named(&results.client.name));
-        while !results.read(|results| results.audit.is_complete) && sim.is_running(process) && advance(sim) {}
-        sim.audit_state().flows.push(results.read(|Results { client, audit, .. }| Flow {
+        let is_reading = |results: &Results| results.begun > 0 && !results.audit.is_complete;
+        while results.read(is_reading) && sim.is_running(process) && sim.advance_in_audit(sim.now() + POLL) {}
+        sim.audit_state().flows.push(results.read(|results @ Results { client, audit, .. }| Flow {
             client: process.0,
             steps: steps::of(client),
-            passes: audit.passes.values().map(|state| state.pass.clone()).collect(),
+            passes: audit.passes.values().map(|state| state.pass.clone()).chain(failed_setup(results)).collect(),
             controls: audit.controls.clone(),
-            has_repeated_setup: audit.logged_in_at.is_some(),
+            has_repetitions: audit.logged_in_at.is_some() || client.request.0.iter().any(|step| step.attempts() > 1),
         }));
     }
 }
 
-/// Lets some time pass. Returns false if the verdict is clear already.
-fn advance(sim: &mut Sim) -> bool {
-    !sim.cannot_start() && sim.advance_to(sim.now() + POLL)
+/// Returns a pass that stands for a setup which has never succeeded.
+fn failed_setup(results: &Results) -> Option<Pass> {
+    let last = results.ended.last().filter(|_| results.begun == 0)?;
+    let failure = reading_of(&format!("no turn, because its setup fails: {}", last.value.as_ref().err()?).into());
+    Some(Pass { sent: std::iter::once(last.begun..last.at).collect(), failure: Some(failure), ..Pass::default() })
 }

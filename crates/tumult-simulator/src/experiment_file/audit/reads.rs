@@ -19,6 +19,8 @@ const AFTER: usize = 2;
 const SAMPLE: usize = 6;
 /// Maximum number of further passes that are read because they have failed.
 const FAILED_MAX: usize = 4;
+/// Number of errors in a row from which data counts as unreadable.
+const ATTEMPTS: usize = 3;
 
 /// Completes the record of a client that has sent its last request, if the search wants an audit.
 pub(in crate::experiment_file) fn read_back(client: &'static Client, results: &Observed<Results>) {
@@ -64,7 +66,7 @@ fn chosen(results: &Results, faults: &[Time]) -> Vec<PassState> {
         indexes.extend((0..all.len()).rev().step_by(all.len() / SAMPLE + 1));
     } else {
         let failed = |index: usize| all[index].pass.failure.is_some();
-        // Within an outage, most passes have reached nobody.
+        // Within an outage, most passes have reached no server.
         let is_telling = |index: &usize| failed(*index) && (all[*index].pass.acknowledged() > 0 || !failed(index - 1));
         indexes.extend((1..all.len()).filter(is_telling).take(FAILED_MAX));
     }
@@ -105,6 +107,8 @@ impl Reader<'_> {
                     let again = self.ask(step, pass.number, &[login, captures].concat());
                     (again.answer == Answer::Expected).then_some((index, again))
                 }
+                // The pass may have logged in itself.
+                None if reading.answer.is_denial() && step.uses(&self.names) => None,
                 _ => Some((index, reading)),
             }
         };
@@ -116,8 +120,11 @@ impl Reader<'_> {
             .collect()
     }
 
+    /// Sends a read, and again after an error, which a stale connection of a pool can cause.
     fn ask(&self, step: &Request, number: u64, captures: &[Capture]) -> Reading {
-        match fetch(step, number, captures) {
+        let again =
+            |failed| if reading_of(&failed).answer.is_error() { fetch(step, number, captures) } else { Err(failed) };
+        match (1..ATTEMPTS).fold(fetch(step, number, captures), |result, _| result.or_else(again)) {
             Ok((text, is_expected)) => Reading {
                 answer: if is_expected { Answer::Expected } else { Answer::Mismatch },
                 echo: steps::words(&text).filter(|word| self.written.contains(word)).map(str::to_owned).collect(),

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use tumult_scenario::audit::Step;
+use tumult_scenario::audit::{SAFE_METHODS, Step};
 
 use crate::experiment_file::definition::{Client, Request};
 use crate::experiment_file::placeholders::{Capture, Placeholders};
 use crate::experiment_file::request::sample_captures;
 
-const SAFE_METHODS: [&str; 5] = ["GET", "HEAD", "PROPFIND", "QUERY", "REPORT"];
 const REDIS_READS: [&str; 10] =
     ["exists", "get", "hget", "hgetall", "lrange", "mget", "sismember", "smembers", "zrange", "zscore"];
 /// Number of characters that the description of a long step keeps at each end.
@@ -19,14 +18,18 @@ const WORD_MIN: usize = 4;
 pub(super) fn of(client: &Client) -> Vec<Step> {
     let captures = own_captures(client);
     let values = Placeholders { machine: None, number: Some(1), captures: &captures };
-    let step = |request: &Request| Step {
-        words: describe(request),
+    let names: Vec<String> = client.request.0.iter().map(describe).collect();
+    let step = |(index, request): (usize, &Request)| Step {
+        words: match names[..index].iter().filter(|earlier| **earlier == names[index]).count() {
+            0 => names[index].clone(),
+            earlier => format!("{} ({})", names[index], earlier + 1),
+        },
         is_read: is_read(request),
         is_specific: request
             .texts()
             .any(|(key, text)| !["expect", "headers"].contains(&key) && values.fill(text) != *text),
     };
-    client.request.0.iter().map(step).collect()
+    client.request.0.iter().enumerate().map(step).collect()
 }
 
 /// Returns the named groups of a flow without those of its setup, each with a sample value.
@@ -50,7 +53,8 @@ pub(super) fn written_words(client: &Client) -> BTreeSet<&str> {
 }
 
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() >= WORD_MIN)
+    text.split(|c: char| !c.is_alphabetic())
+        .filter(|word| word.len() >= WORD_MIN && !["true", "false", "null"].contains(word))
 }
 
 fn describe(request: &Request) -> String {

@@ -35,6 +35,7 @@ pub(super) use survey::Survey;
 use trial::Trial;
 use tumult_base::counted;
 use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig};
 
@@ -115,7 +116,8 @@ impl Search {
 
 impl Auto<'_> {
     fn run(&mut self, progress: &mut Progress) {
-        if let Some((done, findings)) = progress.load() {
+        if let Some((done, findings, test_failures)) = progress.load() {
+            self.test_failures = test_failures;
             self.schedule.resume(done);
             self.resume(findings);
         }
@@ -127,13 +129,13 @@ impl Auto<'_> {
             && (self.runs == 1 || self.runner.deadline > Some(Instant::now()))
         {
             self.take_turn(part);
-            progress.save((self.schedule.done(), &self.findings.list), false);
+            progress.save((self.schedule.done(), &self.findings.list, &self.test_failures), false);
         }
         self.findings.coverage = self.schedule.coverage();
         if self.findings.remaining() == 0 {
             progress.clear();
         } else {
-            progress.save((self.schedule.done(), &self.findings.list), true);
+            progress.save((self.schedule.done(), &self.findings.list, &self.test_failures), true);
         }
     }
 
@@ -197,7 +199,10 @@ impl Auto<'_> {
             let config = Case::of_finding(expected, &runner.config).config;
             self.passed.push((self.runs, search.digest(0, &config, runner.run_one(&config, false, Padding::NONE))));
         }
-        let failed = worst.as_ref().and_then(|worst| self.reports.remove(&worst.token));
+        // If any finding does not replay, the caller may repeat the search without snapshots.
+        let unsound = self.reports.iter().find(|(_, it)| !it.failure.is_reproducible()).map(|(token, _)| token.clone());
+        let failed =
+            unsound.as_ref().or(worst.as_ref().map(|it| &it.token)).and_then(|token| self.reports.remove(token));
         let one =
             if failed.is_some() { search.with_one_seed().check(super::Check::Off) } else { search.with_one_seed() };
         let mut found = one.conclude(runner, &self.passed, None, self.begun.elapsed());

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::trial::symptom_of;
 use super::{Auto, Case};
 use crate::search::builder::Search;
 use crate::search::findings::{Finding, Part};
@@ -33,7 +34,7 @@ impl Auto<'_> {
             run.config.as_deref().zip(run.failure.as_deref()).expect("a failing run keeps its settings");
         search.state.note_failure(&search.subject, config, failure);
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
-        let (mut finding, run) = match self.shrunk(case, config, &failure.symptom()) {
+        let (mut finding, run) = match self.shrunk(case, config, &symptom_of(failure)) {
             Some((case, run)) => {
                 let failure = run.failure.as_ref().expect("it has the symptom");
                 (Finding { runs, ..self.of_failure(&case, &run, failure) }, alone.digest(0, &case.config, run))
@@ -49,7 +50,7 @@ impl Auto<'_> {
         if !failed.failure.is_of_system() {
             finding.story.insert(0, format!("it does not replay: {}", failed.failure));
         }
-        for label in [Label::Cause, Label::Crash, Label::How, Label::Changed] {
+        for label in [Label::Cause, Label::Crash, Label::How, Label::Changed, Label::Output] {
             finding.story.extend(failed.report.section(label).into_iter().flat_map(|section| section.lines.clone()));
         }
         let page =
@@ -70,7 +71,7 @@ impl Auto<'_> {
             case.config.plan = config.plan.iter().flatten().filter_map(replaced).collect::<Vec<_>>().try_into().ok();
             case.config.search.audit = audit;
             let run = self.runner.run_one(&case.config, false, Padding::NONE);
-            run.failure.as_ref().is_some_and(|failure| failure.symptom() == symptom).then_some((case, run))
+            run.failure.as_ref().is_some_and(|failure| symptom_of(failure) == symptom).then_some((case, run))
         };
         let mut fails = |kept: &[PlannedFault]| {
             !kept.is_empty() && left.next().and_then(|_| run_with(kept, case.config.search.audit)).is_some()

@@ -3,6 +3,7 @@
 use super::case::stop_of;
 use super::{Auto, Case};
 use crate::search::census::headline;
+use crate::search::exhaust::FAILED_TEST;
 use crate::search::exhaust::audit::{CHECKS, NO_RECOVERY, NO_RESTART};
 use crate::search::exhaust::caused_failure::trigger_of;
 use crate::search::findings::{Finding, Key, Part, Standing};
@@ -10,7 +11,6 @@ use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::token::Token;
 use crate::secrets::masked;
-use tumult_base::fixed_words;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
@@ -26,6 +26,9 @@ const REVIEWED: [Obligation; 6] = [
     Obligation::Search,
     Obligation::Sample,
 ];
+
+/// The checks that stand for any failure of a plain test, and for any crash in an experiment file.
+const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, "PLAN"];
 
 pub(super) struct Trial {
     pub(super) run: RunDigest,
@@ -53,22 +56,32 @@ impl Auto<'_> {
     }
 
     fn findings_of(&self, case: &Case, run: &mut RunOutcome) -> Vec<Finding> {
-        let warnings: Vec<_> = REVIEWED.into_iter().flat_map(|obligation| run.ledger.take_misses(obligation)).collect();
-        let omit = |what: &str| {
-            self.search.state.ledger().meet(Obligation::Omissions, what, 1);
-            vec![]
-        };
+        let mut warnings = vec![];
+        // A failure mode lists nothing, so a run that could not be checked must keep its effect on the verdict.
+        for obligation in REVIEWED.into_iter().filter(|it| self.search.bug.is_none() || *it != Obligation::Search) {
+            let misses = run.ledger.take_misses(obligation).into_iter();
+            warnings.extend(misses.map(|(subject, text)| (format!("{obligation:?}: {subject}"), text)));
+        }
+        if run.listing.observations.is_over_budget && case.faults().next().is_some() {
+            self.search.state.ledger().meet(Obligation::Omissions, "faults beyond the budget", 1);
+            return vec![];
+        }
         match (&run.failure, self.search.bug) {
-            _ if run.listing.observations.is_over_budget && case.faults().next().is_some() => {
-                omit("faults beyond the budget")
-            }
             (Some(failure), Some(bug)) if !bug.match_failure(failure) => {
-                omit(&format!("runs that fail with `{}`", failure.symptom()))
+                self.record_other_failure(failure);
+                vec![]
             }
             (Some(failure), _) => vec![self.of_failure(case, run, failure)],
             (None, Some(_)) => vec![],
             (None, None) => warnings.iter().map(|(subject, text)| self.of_warning(case, run, subject, text)).collect(),
         }
+    }
+
+    /// Records a failure that can hide the bug which `prevent` must rule out.
+    fn record_other_failure(&self, failure: &Failure) {
+        let obligation = if failure.is_of_system() { Obligation::Comparison } else { Obligation::Search };
+        let why = || format!("some runs cannot show the bug, because they fail in another way: {}", headline(failure));
+        self.search.state.ledger().record(obligation, &failure.symptom(), self.search.symptoms.is_some(), &why);
     }
 
     pub(super) fn of_failure(&self, case: &Case, run: &RunOutcome, failure: &Failure) -> Finding {
@@ -81,8 +94,10 @@ impl Auto<'_> {
             );
         }
         // Different bugs violate one invariant, but rarely end in the same crash or outage.
-        let is_ambiguous = failure.invariant().is_some_and(|id| ![NO_RESTART, NO_RECOVERY].contains(&id));
-        let finding = self.finding(case, run, (&failure.symptom(), is_ambiguous), &failure.to_string(), Standing::New);
+        let is_ambiguous =
+            failure.invariant().is_some_and(|id| ![NO_RESTART, NO_RECOVERY].contains(&id) && !CATCH_ALLS.contains(&id));
+        let finding =
+            self.finding(case, run, (&symptom_of(failure), is_ambiguous), &failure.to_string(), Standing::New);
         Finding { check: failure.invariant().map(str::to_owned), ..finding }
     }
 
@@ -91,7 +106,7 @@ impl Auto<'_> {
         let symptom = if is_race {
             "an unusual outcome of a race".into()
         } else {
-            fixed_words(subject).collect::<Vec<_>>().join(" ")
+            subject.replace(|c: char| c.is_ascii_digit(), "")
         };
         self.finding(case, run, (&symptom, is_race), text, Standing::Review)
     }
@@ -127,4 +142,10 @@ impl Auto<'_> {
             page: None,
         }
     }
+}
+
+/// Returns the part of a failure's text that identifies its bug.
+pub(super) fn symptom_of(failure: &Failure) -> String {
+    let Some(id) = failure.invariant().filter(|id| CATCH_ALLS.contains(id)) else { return failure.symptom() };
+    format!("{}:{}", failure.symptom(), failure.wording()[id.len()..].lines().next().unwrap_or_default())
 }

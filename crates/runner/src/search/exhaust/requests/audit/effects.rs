@@ -1,12 +1,12 @@
 //! Counts the rows that the services commit and the calls that they make, and compares them with the requests of the clients.
 //!
-//! Under faults, nobody can tell which request a call belongs to. So the undisturbed run yields [`Laws`], such as one
+//! Under faults, a call cannot be traced to its request. So the undisturbed run yields [`Laws`], such as one
 //! `INSERT INTO shipments` for each `POST /orders`, and only the totals must follow them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::shape::outline;
-use super::flows::{answer_to, identity_of, name_of};
+use super::flows::{answer_to, identity_of, is_read, name_of};
 use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
 use tumult_base::message::{Meaning, Verb};
 use tumult_base::{Time, counted};
@@ -89,10 +89,14 @@ impl Laws {
             let proportional = demand.iter().filter(|(_, it)| it.succeeded >= SAMPLE_MIN && total % it.succeeded == 0);
             let proportional = proportional.map(|(words, it)| Shares::from([(words.clone(), total / it.succeeded)]));
             let explanations = if is_synchronous { vec![within] } else { proportional.collect() };
-            let holds = total > 0 && !explanations.is_empty() && (is_synchronous || effect.class != Class::Change);
+            let is_of_background = effect.class != Class::Change && !is_of_reads(&usual, flows);
+            let holds = total > 0 && !explanations.is_empty() && (is_synchronous || is_of_background);
             (effect, holds.then_some(Law { explanations, is_synchronous, usual }))
         };
-        Self(tallies(run, flows).into_iter().map(law).collect())
+        // A restart repeats the effects of the startup, which are then no new kind.
+        let mut all: BTreeMap<_, _> = tallies(run, Time::ZERO).into_keys().map(|effect| (effect, None)).collect();
+        all.extend(tallies(run, start_of(flows)).into_iter().map(law));
+        Self(all)
     }
 
     fn all(&self) -> impl Iterator<Item = (&Effect, &Law)> + Clone {
@@ -107,14 +111,14 @@ impl Laws {
     }
 
     pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> Vec<Anomaly> {
-        let (mut tallies, demand) = (tallies(run, flows), demand(flows));
+        let (mut tallies, demand) = (tallies(run, start_of(flows)), demand(flows));
         // A new kind of effect may be a compensation, or a fallback such as a dead letter.
         let has_detour = tallies.iter().any(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
         let mut anomalies = vec![];
         for (effect, law) in self.all() {
             let tally = tallies.entry(effect.clone()).or_default();
             anomalies.extend(law.loss(effect, tally, &demand));
-            if flows.iter().all(|flow| !flow.has_repeated_setup) {
+            if flows.iter().all(|flow| !flow.has_repetitions) {
                 anomalies.extend(law.repetition(effect, tally, &demand));
             }
         }
@@ -133,15 +137,19 @@ impl Laws {
             Some((effect, law.distinct(tally).div_ceil(share), law.possible(tally) / share))
         });
         let (present, begun, _) = own.clone().max_by_key(|(_, begun, _)| *begun)?;
-        let (absent, _, complete) = own.clone().min_by_key(|(.., complete)| *complete).filter(|it| it.2 < begun)?;
+        let (absent, _, complete) = own.min_by_key(|(.., complete)| *complete).filter(|it| it.2 < begun)?;
         let lack =
             if present == absent { "only a part of its".to_owned() } else { format!("`{}`, but not", present.words) };
+        let is_call = |(effect, law): (&Effect, &Law)| {
+            effect.class == Class::Message && law.is_synchronous && law.explanations[0].contains_key(request)
+        };
         Some(Anomaly {
             id: PARTIAL_EFFECT,
             title: format!("`{request}` is left half done"),
             what: format!("{} made {lack} `{}`", counted(begun - complete, "failed request"), absent.words),
-            // One transaction could have made both. Around a call, a pending row is the usual design.
-            is_reliable: own.clone().all(|(effect, ..)| effect.class != Class::Message),
+            // One transaction could have made both. An update beside an insertion is often bookkeeping, and around a call, a
+            // pending row is the usual design.
+            is_reliable: present.class == absent.class && !self.all().any(is_call),
         })
     }
 }
@@ -230,14 +238,23 @@ fn shares_within_requests(tally: &Tally, flows: &[Flow]) -> Shares {
     shares
 }
 
-/// Counts the effects that the services have had since the first request of the `flows`.
-fn tallies(run: &RunOutcome, flows: &[Flow]) -> BTreeMap<Effect, Tally> {
+/// Returns whether each occurrence lies within a read, which has then probably caused it.
+fn is_of_reads(tally: &Tally, flows: &[Flow]) -> bool {
+    let sent = flows.iter().flat_map(|flow| flow.passes.iter().flat_map(|pass| flow.steps.iter().zip(&pass.sent)));
+    tally.confirmed.iter().all(|(at, _)| sent.clone().any(|(step, time)| step.is_read && time.contains(at)))
+}
+
+fn start_of(flows: &[Flow]) -> Time {
+    flows.iter().filter_map(|flow| Some(flow.passes.first()?.sent[0].start)).min().unwrap_or(Time::MAX)
+}
+
+/// Counts the effects that the services have had since `start`.
+fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> {
     let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
-    let start = flows.iter().filter_map(|flow| Some(flow.passes.first()?.sent[0].start)).min().unwrap_or(Time::MAX);
     let counts = |it: &&Exchange| it.sent >= start && !clients.contains(&it.sender);
     let mut tallies = BTreeMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
-        let Some(words) = name_of(call).filter(|it| !it.starts_with("GET ") && !it.starts_with("HEAD ")) else {
+        let Some(words) = name_of(call).filter(|it| !is_read(it)) else {
             continue;
         };
         let tally = tallies.entry(Effect { class: Class::Message, words }).or_default();
@@ -277,17 +294,15 @@ fn effect_of(call: &Call<'_>) -> Option<(Effect, u64)> {
     call.request.iter().find_map(|message| {
         let operation = message.operation()?;
         let words: Vec<&str> = operation.kind.split(' ').collect();
-        let (class, count) = match (operation.verb, &*words[0].to_ascii_uppercase()) {
-            (Verb::Statement, "INSERT" | "WITH") if words.contains(&"INSERT") && !words.contains(&"UPDATE") => {
-                (Class::Insertion, rows)
-            }
-            (Verb::Statement, "INSERT" | "WITH" | "UPDATE" | "DELETE" | "REPLACE" | "MERGE") => (Class::Change, rows),
-            (Verb::Other, name) if ENQUEUING.contains(&name) => {
-                return Some((Effect { class: Class::Message, words: outline(message, 2) }, 1));
-            }
-            _ => return None,
+        if operation.verb == Verb::Other && ENQUEUING.contains(&&*words[0].to_ascii_uppercase()) {
+            return Some((Effect { class: Class::Message, words: outline(message, 2) }, 1));
+        }
+        let table = operation.targets.last().filter(|_| operation.verb == Verb::Statement)?;
+        let (class, verb) = match ["INSERT", "UPDATE", "DELETE"].map(|verb| words.contains(&verb)) {
+            [true, false, _] => (Class::Insertion, "INSERT INTO"),
+            [false, _, true] => (Class::Change, "DELETE FROM"),
+            _ => (Class::Change, "UPDATE"),
         };
-        let name = outline(message, 12).split(' ').take(3).collect::<Vec<_>>().join(" ");
-        Some((Effect { class, words: name }, count))
+        Some((Effect { class, words: format!("{verb} {table}") }, rows))
     })
 }

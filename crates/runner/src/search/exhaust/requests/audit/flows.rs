@@ -6,7 +6,7 @@ use super::super::races::http::status;
 use super::super::shape::{ends_session, main_message, main_reply, only_prepares, outline};
 use tumult_base::message::Meaning;
 use tumult_base::{fixed_words, is_value, shortened, stable_hash};
-use tumult_scenario::audit::{Answer, Flow, Pass, Reading, Step};
+use tumult_scenario::audit::{Answer, Flow, Pass, Reading, SAFE_METHODS, Step};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
 
@@ -31,7 +31,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         passes.entry((request.sender, words)).or_default().push(pass);
     }
     let flow = |((client, words), passes): ((u32, String), _)| {
-        let step = Step { is_read: words.starts_with("GET "), words, is_specific: false };
+        let step = Step { is_read: is_read(&words), words, is_specific: false };
         Flow { client, steps: vec![step], passes, ..Flow::default() }
     };
     passes.into_iter().map(flow).collect()
@@ -52,6 +52,11 @@ pub(super) fn name_of(request: &Exchange) -> Option<String> {
     let is_fixed = |part: &&str| !is_value(part) || part.len() == 2 && part.starts_with('v');
     let parts = target.split([' ', '?']).next()?.split('/').map(|part| Some(part).filter(is_fixed).unwrap_or("*"));
     Some(format!("{method} {}", parts.collect::<Vec<_>>().join("/")))
+}
+
+/// Returns whether the request with this name only asks for data.
+pub(super) fn is_read(name: &str) -> bool {
+    name.split(' ').next().is_some_and(|verb| SAFE_METHODS.contains(&verb) || verb.eq_ignore_ascii_case("SELECT"))
 }
 
 /// Returns a number that a request shares with its retries.

@@ -1,6 +1,7 @@
 //! Checks that each machine starts again after the faults, and that each flow works again under its usual load.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use super::{Anomaly, NO_RECOVERY, NO_RESTART};
@@ -12,6 +13,10 @@ use tumult_scenario::sim::RunOutcome;
 const SLOW: Duration = Duration::from_secs(30);
 /// So is a flow that still fails when its client ends, at least this long after the faults.
 const SUSPECT: Duration = Duration::from_secs(5);
+/// The traffic does not show whether a client has given up. So a reply is useless if it exceeds both this time, and this
+/// multiple of the slowest usual one.
+const LATENCY_MIN: Duration = Duration::from_secs(1);
+const SLOWDOWN: u32 = 10;
 
 /// Finds the servers that are down, except for those that have also `ended` in the undisturbed run.
 pub(super) fn of_machines(run: &RunOutcome, ended: &BTreeSet<u32>) -> Vec<Anomaly> {
@@ -32,6 +37,21 @@ fn failure_of<'a>(flow: &'a Flow, pass: &'a Pass) -> Option<(&'a Step, &'a Readi
     flow.steps.get(pass.acknowledged()).zip(pass.failure.as_ref())
 }
 
+/// Returns the failure of a pass, or a reply that has taken longer than `limit`.
+fn complaint<'a>(flow: &'a Flow, pass: &'a Pass, limit: Duration) -> Option<(&'a Step, Reading)> {
+    failure_of(flow, pass).map(|(step, reply)| (step, reply.clone())).or_else(|| {
+        let (step, took) = flow.steps.iter().zip(pass.sent.iter().map(latency)).find(|(_, took)| *took > limit)?;
+        Some((
+            step,
+            Reading { answer: Answer::Error, echo: BTreeSet::new(), text: format!("its reply after {took:.1?}") },
+        ))
+    })
+}
+
+fn latency(sent: &Range<Time>) -> Duration {
+    sent.end.saturating_since(sent.start)
+}
+
 /// Finds a flow that still fails long after `calm_since`, although the `usual` one never does once it has begun to work.
 pub(super) fn of_flow(flow: &Flow, usual: &Flow, calm_since: Time, audit: Audit) -> Option<Anomaly> {
     let has_failed = |pass: &&Pass| pass.failure.is_some();
@@ -39,9 +59,11 @@ pub(super) fn of_flow(flow: &Flow, usual: &Flow, calm_since: Time, audit: Audit)
     if latest_failure(usual).is_some() || later.any(|pass| has_failed(&pass)) {
         return None;
     }
-    let last = flow.passes.iter().rfind(has_failed)?;
-    let ((step, reply), lasted) = (failure_of(flow, last)?, last.sent[0].start.saturating_since(calm_since));
-    let is_stuck = latest_failure(flow).is_some();
+    let slowest = usual.passes.iter().flat_map(|pass| &pass.sent).map(latency).max()?;
+    let complaint = |pass| complaint(flow, pass, LATENCY_MIN.max(slowest * SLOWDOWN));
+    let (age, last, (step, reply)) =
+        flow.passes.iter().rev().enumerate().find_map(|(age, it)| Some((age, it, complaint(it)?)))?;
+    let (is_stuck, lasted) = (age < Pass::STREAK, last.sent[0].start.saturating_since(calm_since));
     // An interrupted pass can leave data with a fixed name, which is the client's own doing. So is a rate limit.
     let is_excused =
         reply.answer == Answer::Status(429) || !step.is_specific && matches!(reply.answer, Answer::Status(400..500));

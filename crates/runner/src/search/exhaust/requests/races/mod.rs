@@ -27,6 +27,7 @@ use super::disturbances::{add_fault, planned};
 use super::focus::Focus;
 use super::references::run_plainly;
 use crate::search::builder::Search;
+use crate::search::census::headline;
 use crate::search::exhaust::End;
 use crate::search::exhaust::auto::{Case, Survey};
 use crate::search::exhaust::walk::{Round, Trial, Walk};
@@ -86,6 +87,13 @@ impl Search {
         config.search.audit = None;
         let (config, gaps) = take_turns(runner, &config);
         let first = runner.run_one(&config, false, Padding::NONE);
+        if let Some(failure) = &first.failure {
+            let why = || {
+                format!("no race was tried, because the run fails if its requests take turns: {}", headline(failure))
+            };
+            self.state.ledger().miss(Obligation::Comparison, "races", &why);
+            return vec![];
+        }
         let case = |race: Race| {
             let start = &first.listing.exchanges[race.script.start];
             let (work, pair) = (survey.work_of(start.sender, Some(start.sent)), describe_pair(&race.script));
