@@ -23,7 +23,7 @@ fail() {
 }
 run || fail "the test fails without a pinned run"
 if TUMULT_SEEDS=2000 run; then fail "2000 seeds do not find the defect"; fi
-sed -n 's/.* PIN  *cargo tumult pin \(tm1:[^ ]*\).*/\1/p' "$folder/output" | head -n 1 >"$pinned/regressions__$test.txt"
+sed -n 's/.* REPLAY  TUMULT_REPLAY=\(tm1:[^ ]*\).*/\1/p' "$folder/output" | head -n 1 >"$pinned/regressions__$test.txt"
 if run; then fail "the pinned run was not replayed"; fi
 grep --quiet ", pinned in " "$folder/output" || fail "the test fails for another reason"
 echo "The archive replays pinned runs in the folder of the tests."

@@ -36,7 +36,7 @@ expect 0 'redis_survives_a_power_loss' cat target/tumult/report.html
 sed --in-place 's/--appendonly yes/--appendonly no/' "$file"
 expect 1 '1 experiment: 1 failed' tumult run "$file" --disk posix
 replay=$(sed --quiet 's/^ REPLAY  //p' output)
-pin=$(sed --quiet 's/^ PIN  *\(.*[^ ]\)  *(writes.*/\1/p' output)
+pin=$(sed --quiet 's/^ PIN  *//p' output)
 expect 1 'redis_survives_a_power_loss fails with seed' sh -c "$replay"
 expect 1 "--file 'my files/redis.toml'" tumult merge target/tumult --output merged
 expect 1 'redis_survives_a_power_loss fails with seed' sh -c "$(sed --quiet 's/^REPLAY  //p' output)"

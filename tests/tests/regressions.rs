@@ -55,7 +55,7 @@ impl Drop for Folder {
     }
 }
 
-/// Returns the token in the PIN line of a failing search.
+/// Returns the token in the REPLAY line of a failing search.
 fn token() -> String {
     let nowhere = Folder::new("nowhere");
     let (passed, text) = run(
@@ -63,10 +63,9 @@ fn token() -> String {
         &[(DEFECT, "1"), ("TUMULT_SEEDS", "2000"), ("TUMULT_REGRESSIONS", nowhere.path())],
     );
     assert!(!passed);
-    let pin = text.lines().find_map(|line| line.strip_prefix(" PIN     cargo tumult pin ")).expect("a PIN line");
-    let (token, rest) = pin.split_once(' ').unwrap();
-    assert_eq!(rest.trim_start(), "(writes it to tumult-regressions/)");
-    assert!(text.contains(&format!("TUMULT_REPLAY={token} ")), "{text}");
+    let replay = text.lines().find_map(|line| line.strip_prefix(" REPLAY  TUMULT_REPLAY=")).expect("a REPLAY line");
+    let (token, _) = replay.split_once(' ').unwrap();
+    assert!(text.contains(" PIN     cargo tumult pin ") && !text.contains("pin tm1:"), "{text}");
     token.to_owned()
 }
 

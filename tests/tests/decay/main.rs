@@ -23,7 +23,7 @@ fn pins_catch_nine_of_ten_edits_that_keep_the_bug_and_pass_after_the_fix() {
     for (test, edits) in [coordination::BUGS, crashes::BUGS, network::BUGS, workloads::BUGS].concat() {
         // Shrinking must end by itself, so that each machine pins the same run.
         let (_, report) = child::run(test, &[("TUMULT_SEEDS", "5000"), ("TUMULT_EXPLAIN", "10m")]);
-        let token = report.lines().find(|line| line.starts_with(" PIN ")).unwrap();
+        let token = report.lines().find(|line| line.starts_with(" REPLAY ")).unwrap();
         let pins = Regressions::read(&folder.path().join("tumult-tests"), &format!("tumult-tests::decay::{test}"));
         pins.unwrap().pin(token, &[]).unwrap();
         let run = |edit: &str| {

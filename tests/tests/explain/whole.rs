@@ -254,7 +254,7 @@ fn has_every_line(report: &str, turn: &str) {
         ("GAPS", "never reached: sometimes!(\"n2 takes over a second time\")"),
         ("SOUND", "replayed 3 times, trace "),
         ("REPLAY", "TUMULT_REPLAY=tm1:"),
-        ("PIN", "(writes it to tumult-regressions/)"),
+        ("PIN", "cargo tumult pin "),
         ("OPEN", "/report.html"),
     ] {
         assert!(part(report, label).join("\n").contains(says), "{label} does not say `{says}`: {report}");

@@ -33,7 +33,7 @@ fn with(change: &str) -> (&str, &str) {
 /// Pins the run of a report for the test `repro` of a failure mode.
 fn pin(folder: &tempfile::TempDir, mode: &str, report: &str) {
     let test = format!("tumult-tests::failure_modes::planted::{mode}::repro");
-    let token = report.lines().find(|line| line.starts_with(" PIN ")).unwrap();
+    let token = report.lines().find(|line| line.starts_with(" REPLAY ")).unwrap();
     Regressions::read(&folder.path().join("tumult-tests"), &test).unwrap().pin(token, &[]).unwrap();
 }
 

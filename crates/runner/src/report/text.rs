@@ -228,7 +228,7 @@ mod tests {
             budget: "",
             details: &SOUND,
             replay: "TUMULT_REPLAY=tm1:AAEC cargo test -p kv -- --exact tests::at_most_once",
-            pin: "cargo tumult pin tm1:AAEC          (writes it to tumult-regressions/)",
+            pin: "cargo tumult pin 5d0c81f7",
             warnings: &[],
             open: "",
         }

@@ -6,6 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::findings::Findings;
 use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::summary::Summary;
@@ -97,7 +98,7 @@ fn remove_oldest(folder: &Path, newest: &Path) {
     let pages = fs::read_dir(folder).into_iter().flatten().filter_map(|entry| {
         let path = entry.ok()?.path().join(PAGE);
         let written = fs::metadata(&path).and_then(|about| about.modified()).ok()?;
-        (path != newest).then_some((written, path))
+        (path != newest && !path.ends_with(Findings::PAGE)).then_some((written, path))
     });
     let mut pages: Vec<_> = pages.collect();
     pages.sort_unstable();

@@ -208,7 +208,7 @@ impl Search {
             search = search.seed(seed);
         }
         if bounds.is_auto() && !worker::is_worker() {
-            search.known = Known::read(&pins::folder(&search.subject, env), &search.subject.id)?;
+            search.known = Known::in_force(&pins::folder(&search.subject, env), &search.subject)?;
         }
         match &env.replay {
             Some(token) => search.replayed(token.clone()),

@@ -9,6 +9,8 @@
 //! | `started-CRATE.json` | from the start of the test until its result is written, so it stays if the test is killed |
 //! | `summary.json` | after the first result |
 //! | `failed-CRATE.json` | if the last result is a failure |
+//!
+//! The [`Handle`]s of the reported runs are stored beside them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::artifacts;
 use super::census::{CausedFailure, Verdict};
 use super::findings::Findings;
+use super::handles::Handle;
 use super::mode::State;
 use super::seeds::Shard;
 use super::subject::Subject;
@@ -159,7 +162,16 @@ impl ResultFiles {
             let _ = fs::remove_file(self.of_crate("failed"));
         }
         let _ = fs::remove_file(self.of_crate("started"));
-        Ok(())
+        Handle::store(&self.folder, self.handles(summary, extras))
+    }
+
+    fn handles(&self, summary: &Summary, extras: &Extras<'_>) -> Vec<Handle> {
+        let findings = extras.findings.iter().flat_map(|it| &it.list).map(|it| (it.token.clone(), Some(it.clone())));
+        let reported = summary.token.clone().filter(|_| summary.report.is_some()).map(|token| (token, None));
+        findings
+            .chain(reported)
+            .map(|(token, finding)| Handle { token, options: self.features.into(), finding })
+            .collect()
     }
 
     /// Removes the start and the result. Errors are ignored, as the files need not exist.

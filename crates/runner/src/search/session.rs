@@ -13,6 +13,7 @@ use super::diagnose::gaps;
 use super::environment::Environment;
 use super::evidence::Evidence;
 use super::exhaust::Bounds;
+use super::findings::Findings;
 use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator};
 use super::mode::Mode;
@@ -213,12 +214,14 @@ impl Session {
             // The harness would hide captured output of passing tests.
             let _ = std::io::stderr().write_all(note.as_bytes());
         }
-        for note in &found.notes {
+        // `cargo tumult run` lists them above its table.
+        let findings = found.findings.as_ref().filter(|it| !it.has_new() && std::env::var_os(INVOCATION).is_none());
+        for note in found.notes.iter().chain(&findings.map(Findings::to_string)) {
             let _ = std::io::stderr().write_all(visible(&format!("note: {}: {note}\n", self.subject.path)).as_bytes());
         }
         let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
         let failure = found.sections().filter(|_| summary.report.is_some());
-        let declaration = (!self.subject.is_standalone).then(|| self.declaration(found));
+        let declaration = (!self.subject.is_ordinary()).then(|| self.declaration(found));
         let (progress, counts_runs) = (self.progress(found), self.counts_runs());
         let extras = Extras {
             declaration,
@@ -273,7 +276,7 @@ impl Session {
             state: self.mode.as_ref().map(|mode| mode.state.clone()),
             only_draws_faults: !found.has_declared_faults
                 && !Bounds::requested(self.decl, &self.env).is_ok_and(Bounds::is_exhaustive),
-            symptom: failure.map(Failure::symptom),
+            symptom: failure.map(|it| secrets::masked_failure(it).symptom()),
             shows_bug: self
                 .mode
                 .as_ref()
@@ -346,7 +349,11 @@ impl Session {
         if let Some(id) = found.failure().and_then(Failure::invariant) {
             *violated.entry(id.to_owned()).or_default() += 1;
         }
-        let scores: Vec<f64> = found.passed().iter().filter_map(|run| run.score).collect();
+        // These searches aim their faults, so the runs that pass beside a failure or a finding are no sample.
+        let is_biased = Bounds::requested(self.decl, &self.env)
+            .is_ok_and(|bounds| bounds.is_auto() || bounds.kind.is_some() && found.failed.is_some());
+        let scores: Vec<f64> = found.passed().iter().filter_map(|run| run.score).filter(|_| !is_biased).collect();
+        let list = found.findings.as_ref().map(|_| Findings::PAGE.to_owned());
         let has_trigger = self.mode.is_some();
         Summary {
             version: Summary::VERSION,
@@ -370,7 +377,7 @@ impl Session {
                 .map(str::to_owned)
                 .or_else(|| evidence.filter(|_| self.kind == TestKind::Repro).map(|evidence| evidence.token.clone())),
             signature: found.failure().map(secrets::masked_signature),
-            page: found.page().and_then(artifacts::beside_summary),
+            page: found.page().and_then(artifacts::beside_summary).or(list),
             gaps: gaps(found.coverage(), &self.subject),
             report: found.report().map(str::to_owned),
             tumult: env!("CARGO_PKG_VERSION").to_owned(),
@@ -450,7 +457,7 @@ fn announce(env: &Environment) {
     ANNOUNCED.call_once(|| {
         // The harness would hide captured output of passing tests.
         let (mut to, Shard { index, count }) = (std::io::stderr().lock(), env.shard);
-        if env.is_shared && env.seed.is_none() && env.replay.is_none() {
+        if env.is_shared && count > 1 && env.seed.is_none() && env.replay.is_none() {
             _ = writeln!(to, "note: this is shard {index} of {count}");
         }
         if env.has_ambiguous_strict {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use super::handles::Handle;
 use super::token::Token;
 
 /// The option with which `cargo tumult` builds instrumented tests.
@@ -155,11 +156,16 @@ impl Subject {
         (!self.package.is_empty()).then(|| format!("cargo tumult run {path} -p {}{features}", self.package))
     }
 
-    /// Returns the command that pins the token as a regression, with a short explanation; `None` outside the harness.
+    /// Returns the command that pins the token as a regression; `None` outside the harness.
     pub(crate) fn pin(&self, token: &Token) -> Option<String> {
         let in_harness = !self.package.is_empty();
-        let (command, features) = (command_name(), self.features());
-        in_harness.then(|| format!("{command} pin {token}{features}          (writes it to tumult-regressions/)"))
+        let (command, handle) = (command_name(), Handle::name_of(&token.to_string()));
+        in_harness.then(|| format!("{command} pin {handle}{}", self.options_of_handle()))
+    }
+
+    /// Returns the options that follow a handle. It needs them only to find the results of another workspace.
+    pub(super) fn options_of_handle(&self) -> String {
+        if self.features.contains("--manifest-path") { self.features() } else { String::new() }
     }
 
     /// Returns the options that select the features, with a space before them.
@@ -207,7 +213,7 @@ mod tests {
 
         let slow = Subject::of(&TestDecl { package: "kv-store --features slow", ..DECL });
         assert!(slow.command(&token).contains(" cargo test -p kv-store --features slow -- --exact log::"));
-        assert!(slow.pin(&token).unwrap().starts_with(&format!("cargo tumult pin {token} --features slow  ")));
+        assert_eq!(slow.pin(&token), Some(format!("cargo tumult pin {}", Handle::name_of(&token.to_string()))));
 
         let instrumented = Subject::of(&TestDecl { package: "kv-store --instrument", ..DECL });
         assert_eq!(instrumented.command(&token), format!("cargo tumult replay {token} --instrument"));

@@ -61,11 +61,16 @@ pub(crate) fn masked_json(json: String) -> String {
 
 /// Returns the signature of a failure without secrets. It replaces digits, after which no mask would match.
 pub(crate) fn masked_signature(failure: &Failure) -> String {
+    masked_failure(failure).signature()
+}
+
+/// Returns a failure without secrets.
+pub(crate) fn masked_failure(failure: &Failure) -> Cow<'_, Failure> {
     if !exist() {
-        return failure.signature();
+        return Cow::Borrowed(failure);
     }
     let bytes = postcard::to_allocvec(failure).expect("a failure is serializable");
-    postcard::from_bytes::<Failure>(&masked_bytes(&bytes)).as_ref().unwrap_or(failure).signature()
+    postcard::from_bytes::<Failure>(&masked_bytes(&bytes)).map_or(Cow::Borrowed(failure), Cow::Owned)
 }
 
 /// The ways in which some secrets can be written.

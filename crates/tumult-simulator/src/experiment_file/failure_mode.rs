@@ -1,15 +1,18 @@
 //! The table `failure_mode`, which turns an experiment into the tests `repro` and `prevent`, and the keys `guard`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde::Deserialize;
 use tumult_runner::failure_modes::{self, ModeOptions, run_standalone_mode};
+use tumult_runner::search::findings::Modes;
 use tumult_sim::Experiment;
 use tumult_sim::search::{TestDecl, TestKind};
 
 use super::check::require;
 use super::definition::Definition;
 use super::problem::Problem;
+use super::syntax::Syntax;
 use super::values::{Names, Words};
 
 /// The bug that the experiment reproduces. It is `open`, `fixed`, or has a guard.
@@ -27,6 +30,10 @@ pub(super) struct FailureMode {
     open: bool,
     /// The version in which the bug was fixed.
     fixed: Option<String>,
+    /// For `confirm`: a git revision that has the bug.
+    bug_revision: Option<String>,
+    /// For `confirm`: a patch with the fix or with the bug, relative to this file.
+    bug_patch: Option<String>,
 }
 
 /// The changes to a machine that prevent the failure.
@@ -45,7 +52,7 @@ pub(super) struct Guard {
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     let has_guard = definition.machines.iter().any(|it| it.guard.is_some())
         || definition.servers.iter().any(|it| !it.guard.is_empty());
-    let Some(FailureMode { id, symptom, open, fixed }) = &definition.failure_mode else {
+    let Some(FailureMode { id, symptom, open, fixed, bug_revision, bug_patch }) = &definition.failure_mode else {
         return require(!has_guard, "", "only a failure mode runs with its `guard`; add `failure_mode`");
     };
     let is_id = id.strip_prefix("FM_").is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()));
@@ -57,12 +64,29 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
         "crash_states",
         "a failure mode cannot use a crash-point search; add the fault to `faults`",
     )?;
+    for (key, source) in [("failure_mode.bug_revision", bug_revision), ("failure_mode.bug_patch", bug_patch)] {
+        require(
+            source.is_none() || fixed.is_some(),
+            key,
+            "it brings a fixed bug back; add `fixed`, or remove this key",
+        )?;
+    }
     let states = [*open, fixed.is_some(), has_guard].into_iter().filter(|is_set| *is_set).count();
     require(
         states == 1,
         "failure_mode",
         "expected exactly one of `open = true`, `fixed`, and a `guard` of machines or servers",
     )
+}
+
+/// Returns the failure modes of the valid files in a folder.
+pub(super) fn all_in(folder: &Path) -> Modes {
+    let mode_in = |path: &Path| {
+        let name = path.file_name()?.to_str().filter(|name| Syntax::of(name).is_ok())?;
+        super::read(name, &std::fs::read(path).ok()?, |_| Ok(())).ok()?.failure_mode
+    };
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.filter_map(|entry| mode_in(&entry.path())).map(|mode| (mode.id, mode.open)).collect()
 }
 
 /// Turns a definition into that of `prevent`.
@@ -113,8 +137,14 @@ impl FailureMode {
             scenario: |_| (),
         };
         let symptoms = self.symptom.0.iter().map(String::as_str).collect::<Vec<_>>().leak();
-        let options =
-            ModeOptions { is_open: self.open, fixed: self.fixed.as_deref(), symptoms, ..ModeOptions::default() };
+        let options = ModeOptions {
+            is_open: self.open,
+            fixed: self.fixed.as_deref(),
+            symptoms,
+            bug_revision: self.bug_revision.as_deref(),
+            bug_patch: self.bug_patch.as_deref(),
+            ..ModeOptions::default()
+        };
         run_standalone_mode(Box::leak(Box::new(mode)), options, kind, run);
     }
 }

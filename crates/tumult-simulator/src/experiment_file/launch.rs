@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use tumult_runner::failure_modes::run_standalone;
+use tumult_runner::search::findings::MODES_OF_FILES;
 use tumult_runner::search::{Replay, orphaned_pins};
 use tumult_scenario::experiments::{ExperimentInternals as _, Role};
 use tumult_scenario::sim::SimInternals as _;
@@ -14,7 +15,7 @@ use tumult_sim::search::{TestDecl, TestKind};
 use tumult_sim::{Experiment, Sim};
 
 use super::definition::{Definition, Search};
-use super::failure_mode::{FailureMode, apply_guards};
+use super::failure_mode::{self, FailureMode, apply_guards};
 use super::secrets::Secrets;
 use super::syntax::Syntax;
 use super::{declare, load, missing, name, names, obligations, read, unphased};
@@ -42,6 +43,7 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
     let definition: &Definition = Box::leak(Box::new(definition));
     let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
     secrets.hide(declaration);
+    MODES_OF_FILES.get_or_init(|| failure_mode::all_in);
     definition.test.iter().for_each(|test| plain_test::announce(test.must_pass, true));
     let (file, orphans) = (declaration.file, orphans_in(&folder));
     let conclude = |result: std::thread::Result<()>, sim: &Sim| {

@@ -296,7 +296,7 @@ fn finish(
 ) -> Result<bool, String> {
     let Judged { finding, reason, report, found } = judged;
     // The result file has the report too.
-    let _ = write!(std::io::stderr(), "{}", visible(&report.as_ref().map(Report::to_string).unwrap_or_default()));
+    let _ = write!(std::io::stderr(), "{}", Census::text_of(found.as_ref(), report.as_ref()).unwrap_or_default());
     let denied = [(Finding::Unsupported, request.denies_unsupported), (Finding::Slow, request.denies_slow_threads)];
     let denied: Vec<Finding> = denied.into_iter().filter_map(|(it, is_denied)| is_denied.then_some(it)).collect();
     let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };

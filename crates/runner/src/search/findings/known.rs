@@ -1,25 +1,72 @@
 //! [`Known`]: the findings that a team has kept or accepted, in a file beside the pins of their test.
+//!
+//! *Must never* hide a finding by an entry that it has not understood, or whose failure mode is no longer open.
 
-use std::path::Path;
+use std::cell::LazyCell;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Key, Standing};
+use super::{Key, Standing, Stop, modes};
 use crate::search::artifacts::shown;
 use crate::search::pins::{decoded, file_name};
+use crate::search::subject::Subject;
 use tumult_base::{Error, Kind};
+use tumult_journal::atomic_file;
+
+/// The version of the file's format.
+const VERSION: u32 = 1;
+/// The end of the file's name.
+pub(in crate::search) const EXTENSION: &str = "findings.json";
 
 /// The known findings of one test.
 #[derive(Clone, Debug, Default)]
-pub struct Known(Vec<Entry>);
+pub struct Known {
+    path: PathBuf,
+    entries: Vec<Entry>,
+    /// The entries whose failure modes are fixed or gone.
+    lapsed: Vec<Entry>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `version` and `findings`")]
+struct Stored {
+    version: u32,
+    findings: Vec<Entry>,
+}
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `symptom`, `stop`, and `open` or `accepted`")]
 struct Entry {
-    #[serde(flatten)]
-    key: Key,
-    #[serde(flatten)]
-    standing: Standing,
+    symptom: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    work: Option<String>,
+    stop: Stop,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    open: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accepted: Option<String>,
+}
+
+impl Entry {
+    fn of(key: &Key) -> Self {
+        let Key { symptom, work, stop } = key.clone();
+        Self { symptom, work, stop, open: None, accepted: None }
+    }
+
+    fn key(&self) -> Key {
+        Key { symptom: self.symptom.clone(), work: self.work.clone(), stop: self.stop }
+    }
+
+    /// Returns `None` if the entry is invalid.
+    fn standing(&self) -> Option<Standing> {
+        match (&self.open, &self.accepted) {
+            (Some(id), None) if modes::number(id).is_some() => Some(Standing::Open(id.clone())),
+            (None, Some(reason)) if !reason.trim().is_empty() => Some(Standing::Accepted(reason.clone())),
+            _ => None,
+        }
+    }
 }
 
 impl Known {
@@ -28,17 +75,79 @@ impl Known {
     /// # Errors
     /// Returns an error with the path if the file exists, but cannot be read.
     pub fn read(folder: &Path, test: &str) -> Result<Self, Error> {
-        let path = folder.join(file_name(test)).with_extension("findings.json");
+        let path = folder.join(file_name(test)).with_extension(EXTENSION);
+        let entries = match fs::read(&path).and_then(|bytes| decoded(&bytes)) {
+            Ok(text) => parse(&text),
+            Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(vec![]),
+            Err(e) => Err(e.to_string()),
+        };
         let error = |why: String| Error::new(Kind::Io, format!("read the known findings in `{}`: {why}", shown(&path)));
-        match fs::read(&path).and_then(|bytes| decoded(&bytes)) {
-            Ok(text) => serde_json::from_str(&text).map(Self).map_err(|e| error(e.to_string())),
-            Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(Self::default()),
-            Err(e) => Err(error(e.to_string())),
-        }
+        Ok(Self { entries: entries.map_err(error)?, path, lapsed: vec![] })
+    }
+
+    /// Does the same for a search, for which a kept finding is known only while its failure mode is open.
+    pub(in crate::search) fn in_force(folder: &Path, subject: &Subject) -> Result<Self, Error> {
+        let (all, modes) = (Self::read(folder, &subject.id)?, LazyCell::new(|| modes::beside(subject)));
+        let holds = |entry: &Entry| entry.open.as_ref().is_none_or(|id| modes.get(id) == Some(&true));
+        let (entries, lapsed) = all.entries.into_iter().partition(holds);
+        Ok(Self { path: all.path, entries, lapsed })
+    }
+
+    /// Returns the path of the file.
+    pub fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Returns the standing of a finding, if it is known.
     pub fn standing_of(&self, key: &Key) -> Option<Standing> {
-        self.0.iter().find(|entry| entry.key.covers(key)).map(|entry| entry.standing.clone())
+        self.entries.iter().find(|entry| entry.key().covers(key))?.standing()
+    }
+
+    /// Returns the ID under which a finding was kept, if that failure mode is no longer open.
+    pub(super) fn former_mode(&self, key: &Key) -> Option<&str> {
+        self.lapsed.iter().find(|entry| entry.key().covers(key))?.open.as_deref()
+    }
+
+    /// Records that a finding is kept as the failure mode `id`.
+    ///
+    /// # Errors
+    /// Returns an error if the file cannot be written.
+    pub fn keep(&mut self, key: &Key, id: &str) -> Result<(), Error> {
+        self.write(Entry { open: Some(id.to_owned()), ..Entry::of(key) })
+    }
+
+    /// Records that a finding is accepted.
+    ///
+    /// # Errors
+    /// Returns an error if the file cannot be written.
+    pub fn accept(&mut self, key: &Key, reason: &str) -> Result<(), Error> {
+        self.write(Entry { accepted: Some(reason.to_owned()), ..Entry::of(key) })
+    }
+
+    fn write(&mut self, entry: Entry) -> Result<(), Error> {
+        match self.entries.iter_mut().find(|earlier| earlier.key() == entry.key()) {
+            Some(earlier) => *earlier = entry,
+            None => self.entries.push(entry),
+        }
+        let stored = Stored { version: VERSION, findings: self.entries.clone() };
+        let json = serde_json::to_string_pretty(&stored).expect("entries are serializable") + "\n";
+        atomic_file::replace(&self.path, json.as_bytes())
+    }
+}
+
+/// Returns the entries of a file, or its mistake with the fix.
+fn parse(text: &str) -> Result<Vec<Entry>, String> {
+    let invalid = |e: serde_json::Error| format!("{e}; correct the file, as in docs/reference/findings.md");
+    // Another version may have any other keys.
+    let version = serde_json::from_str::<serde_json::Value>(text).map_err(invalid)?["version"].as_u64();
+    if let Some(other) = version.filter(|it| *it != u64::from(VERSION)) {
+        return Err(format!("it has version {other}, but this tumult reads version {VERSION}; update tumult"));
+    }
+    let Stored { findings, .. } = serde_json::from_str(text).map_err(invalid)?;
+    match findings.iter().find(|entry| entry.standing().is_none()) {
+        Some(Entry { symptom, .. }) => Err(format!(
+            "the entry `{symptom}` is invalid; give it either `open` with an ID such as `FM_001`, or `accepted` with a reason"
+        )),
+        None => Ok(findings),
     }
 }

@@ -1,13 +1,22 @@
-//! [`Findings`]: the result of `search = "auto"`, as data. `text` lists it for a terminal, and `known` has the findings for
-//! which a search no longer fails.
+//! [`Findings`]: the result of `search = "auto"`, as data.
+//!
+//! `text` lists it for a terminal and `page` for a browser, with the guards that the `catalogue` suggests. `publish` ends a
+//! search with both. `known` has the findings for which a search no longer fails, some of them as open failure `modes`.
 
+mod catalogue;
 mod known;
+mod modes;
+mod page;
+mod publish;
 mod text;
 
 use serde::{Deserialize, Serialize};
 
+use super::handles::Handle;
+pub use catalogue::Precedent;
+pub(super) use known::EXTENSION;
 pub use known::Known;
-use tumult_base::stable_hash;
+pub use modes::{MODES_OF_FILES, Modes};
 pub use tumult_scenario::audit::Stop;
 
 /// The searches among which `auto` divides its time, in the order in which they begin.
@@ -60,6 +69,9 @@ pub struct Findings {
     pub list: Vec<Finding>,
     /// The cases, by the work that they disturb and by their fault.
     pub coverage: Vec<Coverage>,
+    /// The lines below the list, each with its label: commands, and the path of the page.
+    #[serde(default)]
+    pub next_steps: Vec<(String, String)>,
 }
 
 /// The cases of one part with the same work and the same kind of fault.
@@ -98,9 +110,7 @@ impl Key {
 
     /// Returns the short name of this finding of a `test`.
     pub fn id(&self, test: &str) -> String {
-        let hash =
-            stable_hash(format!("{test}\n{}\n{}", self.symptom, self.work.as_deref().unwrap_or_default()).as_bytes());
-        format!("{:08x}", (hash ^ hash >> 32) as u32)
+        Handle::name_of(&format!("{test}\n{}\n{}", self.symptom, self.work.as_deref().unwrap_or_default()))
     }
 }
 
@@ -116,6 +126,13 @@ pub enum Standing {
     Open(String),
     /// It is accepted, for this reason.
     Accepted(String),
+}
+
+impl Standing {
+    /// Returns whether the team has decided about the finding.
+    pub const fn is_known(&self) -> bool {
+        matches!(self, Self::Open(_) | Self::Accepted(_))
+    }
 }
 
 /// One failure mode.
@@ -175,6 +192,20 @@ impl Findings {
         }
         self.list.push(finding);
         self.list.sort_by_key(Finding::rank);
+    }
+
+    /// Adds the cases of another shard.
+    pub fn add_coverage(&mut self, other: &Coverage) {
+        let is_same = |it: &&mut Coverage| (it.part, &it.work, &it.fault) == (other.part, &other.work, &other.fault);
+        let Some(sum) = self.coverage.iter_mut().find(is_same) else { return self.coverage.push(other.clone()) };
+        sum.planned = sum.planned.saturating_add(other.planned);
+        sum.tried = sum.tried.saturating_add(other.tried);
+        sum.failed = sum.failed.saturating_add(other.failed);
+    }
+
+    /// Returns whether a finding fails the search. The list is then the report of its test.
+    pub fn has_new(&self) -> bool {
+        self.with(&Standing::New).next().is_some()
     }
 
     /// Returns the findings with this standing.

@@ -49,19 +49,30 @@ impl fmt::Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.headline())?;
         self.list.iter().try_for_each(|finding| write!(f, "\n{finding}"))?;
-        write!(f, "{}{}", if self.list.is_empty() { "" } else { "\n" }, self.extent())
+        write!(f, "{}{}", if self.list.is_empty() { "" } else { "\n" }, self.extent())?;
+        self.next_steps.iter().try_for_each(|(label, text)| write!(f, "\n {label:<7} {text}"))
+    }
+}
+
+impl fmt::Display for Standing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::New => f.write_str("new"),
+            Self::Review => f.write_str("for review"),
+            Self::Open(mode) => write!(f, "kept as {mode}"),
+            Self::Accepted(why) => write!(f, "accepted ({why})"),
+        }
     }
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (id, runs) = (&self.id, counted(self.runs, "run"));
-        match &self.standing {
-            Standing::New => writeln!(f, "finding {id}: new, in {runs}")?,
-            Standing::Review => writeln!(f, "finding {id}: for review, in {runs}")?,
-            Standing::Open(mode) => return writeln!(f, "finding {id}: kept as {mode}: {}", self.key.symptom),
-            Standing::Accepted(why) => return writeln!(f, "finding {id}: accepted ({why}): {}", self.key.symptom),
+        let Self { id, standing, .. } = self;
+        if standing.is_known() {
+            return writeln!(f, "finding {id}: {standing}: {}", self.key.symptom);
         }
+        writeln!(f, "finding {id}: {standing}, in {}", counted(self.runs, "run"))?;
+        let guard = self.precedent().map(|it| it.to_string());
         let one = std::slice::from_ref;
         let story = &self.story[..self.story.len().min(STORY_MAX)];
         for (label, lines) in [
@@ -69,6 +80,7 @@ impl fmt::Display for Finding {
             ("IF", one(&self.condition)),
             ("TRIGGER", &self.trigger),
             ("STORY", story),
+            ("GUARD", guard.as_slice()),
             ("REPLAY", one(&self.replay)),
         ] {
             for (n, line) in lines.iter().enumerate() {

@@ -163,7 +163,10 @@ pub(in crate::search) fn file_name(test: &str) -> String {
 }
 
 /// Decodes a file that people edit: UTF-8 or, with a byte order mark, UTF-16.
-pub(in crate::search) fn decoded(bytes: &[u8]) -> io::Result<String> {
+///
+/// # Errors
+/// Returns an error for any other encoding.
+pub fn decoded(bytes: &[u8]) -> io::Result<String> {
     let utf16 = |word: fn([u8; 2]) -> u16| {
         let words: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| word([pair[0], pair[1]])).collect();
         String::from_utf16(&words).ok()

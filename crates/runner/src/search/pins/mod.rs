@@ -24,10 +24,10 @@ use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
 use tumult_scenario::sim::SimConfig;
 
-pub use file::Regressions;
-pub(super) use file::{decoded, file_name};
+pub(super) use file::file_name;
+pub use file::{Regressions, decoded};
 pub use orphans::orphaned_pins;
-pub(super) use orphans::report_orphans_once;
+pub(super) use orphans::{listed_tests, report_orphans_once};
 pub(super) use situation::Situation;
 
 /// Returns the folder with the pinned runs of a test.

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::file::{Regressions, decoded, file_name};
 use crate::search::artifacts::shown;
 use crate::search::census::CRATE;
+use crate::search::findings;
 use crate::search::found::Found;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
@@ -33,7 +34,7 @@ pub(in crate::search) fn report_orphans_once(subject: &Subject, folder: &Path, f
         };
         is_unused && is_of_package(file, &subject.package)
     };
-    for file in entries(folder).filter(is_orphan).collect::<BTreeSet<_>>() {
+    for file in files_of_pins(folder).filter(is_orphan).collect::<BTreeSet<_>>() {
         let text = describe(&file);
         if is_in_sources(&subject.manifest_dir, &file) {
             found.notes.push(text);
@@ -54,7 +55,7 @@ pub fn orphaned_pins(root: &Path, kind: &str, tests: &dyn Fn() -> Vec<String>) -
         let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
         name.starts_with(&format!("{kind}__")) && !used.contains(&name) && !is_in_sources(root, file)
     };
-    let files: BTreeSet<_> = entries(&Regressions::folder(root, "", None)).filter(is_orphan).collect();
+    let files: BTreeSet<_> = files_of_pins(&Regressions::folder(root, "", None)).filter(is_orphan).collect();
     files.iter().map(|file| describe(file)).collect()
 }
 
@@ -81,16 +82,25 @@ fn sources_contain(path: &Path, name: &str) -> bool {
     !path.join("CACHEDIR.TAG").exists() && entries(path).any(|it| !it.is_symlink() && sources_contain(&it, name))
 }
 
+fn files_of_pins(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    entries(folder).filter(|file| !file.to_string_lossy().ends_with(findings::EXTENSION))
+}
+
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
-/// Returns the names of the files that the tests of this executable read.
-fn files_of_executable(subject: &Subject) -> Option<Vec<String>> {
+/// Returns the names of the tests of this executable.
+pub(in crate::search) fn listed_tests() -> Option<Vec<String>> {
     let list =
         Command::new(std::env::current_exe().ok()?).arg("--list").output().ok().filter(|it| it.status.success())?;
     let list = String::from_utf8_lossy(&list.stdout);
-    let tests = list.lines().filter_map(|line| line.strip_suffix(": test"));
+    Some(list.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+}
+
+/// Returns the names of the files that these tests read.
+fn files_of_executable(subject: &Subject) -> Option<Vec<String>> {
+    let tests = listed_tests()?.into_iter();
     let files = tests.map(|test| file_name(&format!("{}::{}::{test}", subject.package, subject.own_crate())));
     Some(files.flat_map(|file| [file.replace("__prevent.txt", "__repro.txt"), file]).collect())
 }

@@ -27,7 +27,6 @@ use crate::search::summary::{Status, Summary, TestKind};
 use crate::search::ticker::Ticker;
 use crate::search::worker::SearchPosition;
 use crate::sections::Report;
-use crate::text::visible;
 pub use needs::Observation;
 use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
@@ -409,7 +408,7 @@ impl<'a> Census<'a> {
             failure: report,
             ..judged
         };
-        let report = report.map(|report| visible(&report.to_string()));
+        let report = Self::text_of(found, report);
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
         // The command lists the warnings of a search below its table.
         if self.session.is_single() {

@@ -1,6 +1,9 @@
 //! Replaces the seeds of a census by a search of requests or races.
 
 use super::{Census, Ending, Finding};
+use crate::search::found::Found;
+use crate::sections::Report;
+use crate::text::visible;
 use tumult_base::judge::plain::classify_request_search;
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::fault::PlannedFault;
@@ -10,6 +13,12 @@ impl Census<'_> {
     /// Returns whether the user has asked for that search.
     pub const fn wants_requests(&self) -> bool {
         self.search.bounds.kind.is_some()
+    }
+
+    /// Returns the text that reports a result: the list of `auto` if it has a new finding, or else the `report`.
+    pub fn text_of(found: Option<&Found>, report: Option<&Report>) -> Option<String> {
+        let list = found.and_then(|found| found.findings.as_ref()).filter(|it| it.has_new());
+        list.map(|list| format!("{list}\n")).or_else(|| report.map(Report::to_string)).map(|text| visible(&text))
     }
 
     /// Makes that search, if the first seed has passed. Returns its finding.

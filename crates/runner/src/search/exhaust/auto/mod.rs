@@ -218,11 +218,13 @@ impl Auto<'_> {
                 .ledger
                 .miss(Obligation::Outcome, &finding.id, &|| format!("review {}: {}", finding.id, finding.sentence));
         }
+        let page = self.findings.publish(search);
         match failed {
             Some(failed) => {
-                found.failed =
-                    Some(Failed { text: visible(&format!("{}\n", self.findings)), page: None, ..*failed }.into())
+                found.failed = Some(Failed { text: visible(&format!("{}\n", self.findings)), page, ..*failed }.into());
             }
+            // The session of a test prints the list.
+            None if !search.subject.package.is_empty() => {}
             None => found.notes.push(self.findings.to_string()),
         }
         Found { findings: Some(self.findings), ..found }

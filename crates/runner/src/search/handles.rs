@@ -1,0 +1,74 @@
+//! [`Handle`]: the short name of a reported run, which the commands accept in place of its token and its options.
+//!
+//! The handles of a test have their own file, because each replay replaces its summary.
+
+use std::fs;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::findings::Finding;
+use crate::secrets::masked_json;
+use tumult_base::{Error, stable_hash};
+use tumult_journal::atomic_file;
+
+/// The name of the file, beside the summary.
+const FILE: &str = "handles.json";
+/// Number of handles that a test keeps besides those of its latest result.
+const EARLIER_MAX: usize = 32;
+
+/// A reported run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Handle {
+    /// Its token.
+    pub token: String,
+    /// The options that find its test, as the words of a shell.
+    pub options: String,
+    /// The finding that it shows, if `auto` has made it.
+    pub finding: Option<Finding>,
+}
+
+impl Handle {
+    /// Returns the short name of a token, or of any other text.
+    pub fn name_of(text: &str) -> String {
+        let hash = stable_hash(text.as_bytes());
+        format!("{:08x}", (hash ^ hash >> 32) as u32)
+    }
+
+    /// Returns whether a word has the form of such a name.
+    pub fn is_name(word: &str) -> bool {
+        word.len() == 8 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+    }
+
+    /// Returns the latest run with this name in the `folder` of a test's results. The ID of a finding is a name too.
+    pub fn find(folder: &Path, name: &str) -> Option<Self> {
+        let is_it = |it: &Self| Self::name_of(&it.token) == name || it.finding.as_ref().is_some_and(|it| it.id == name);
+        read(folder).into_iter().find(is_it)
+    }
+
+    /// Stores the runs of a new result before the earlier ones.
+    pub(super) fn store(folder: &Path, new: Vec<Self>) -> Result<(), Error> {
+        if new.is_empty() {
+            return Ok(());
+        }
+        let (len_max, mut all) = (new.len() + EARLIER_MAX, Vec::<Self>::new());
+        for handle in new.into_iter().chain(read(folder)) {
+            // One run can have several findings, and its replay has none.
+            let id = |it: &Self| it.finding.as_ref().map(|finding| finding.id.clone());
+            let is_same =
+                |it: &&mut Self| it.token == handle.token && id(it).zip(id(&handle)).is_none_or(|(a, b)| a == b);
+            match all.iter_mut().find(is_same) {
+                Some(later) => later.finding = later.finding.take().or(handle.finding),
+                None => all.push(handle),
+            }
+        }
+        all.truncate(len_max);
+        let json = masked_json(serde_json::to_string(&all).expect("handles are serializable"));
+        atomic_file::replace(&folder.join(FILE), json.as_bytes())
+    }
+}
+
+/// A damaged file counts as empty, because the next search writes it again.
+fn read(folder: &Path) -> Vec<Handle> {
+    fs::read(folder.join(FILE)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
+}
