@@ -13,11 +13,11 @@ use crate::copied;
 use crate::debug::Debugging;
 use crate::files;
 use crate::frameworks::Framework;
+use crate::handles::RunName;
 use crate::instrument;
 use crate::messages;
 use crate::ordinary::{Build, Crash, Exec, Machine, Test};
 use crate::realism::Realism;
-use crate::replay::Token;
 use crate::strict::Strict;
 
 /// Deterministic simulation testing: runs the tests, experiments and failure modes of a package or workspace.
@@ -75,13 +75,22 @@ pub(crate) enum Command {
     /// description is drafted from its report. If the test uses only random faults, the faults left after shrinking
     /// become the trigger. The test is copied within its file, or converted in place if NAME is the test's name.
     ///
+    /// An experiment file is copied to a new file beside it. A finding of `auto` no longer fails that search while its
+    /// failure mode is open. See docs/reference/findings.md.
+    ///
     /// The template is a directory with spec.md and mod.rs, next to the package's other failure modes or in the root of
     /// its library. It compiles, but its tests fail and list the missing parts until you fill them in.
     New(New),
+    /// Accept a finding of `auto` with a reason, so that it neither fails the search nor causes a warning.
+    ///
+    /// The command writes the finding to `tumult-regressions/`, with one file per test. See docs/reference/findings.md.
+    Accept(Accept),
     /// Check that fixed failure modes still catch their bugs.
     ///
     /// For each failure mode with `bug_version`, `bug_revision` or `bug_patch`, this builds a copy of the workspace
     /// that has the bug, in target/tumult-confirm, and runs the current scenario there. See docs/failure-modes.md.
+    ///
+    /// For an experiment file, it copies the repository of the file. See docs/reference/findings.md.
     ///
     /// Exit status: 0 if every failure mode passes on the current code and fails with its symptom in the copy,
     /// otherwise 1.
@@ -267,18 +276,39 @@ pub(crate) struct New {
     /// Package in which to create the failure mode.
     #[arg(long, short, value_name = "NAME", conflicts_with = "from")]
     pub(crate) package: Option<String>,
-    /// Token of a failing simulation test, from the REPLAY line of its report.
+    /// Failing run of a simulation test or an experiment file: its token, its handle, or the ID of a finding.
     #[arg(long, value_name = "TOKEN")]
-    pub(crate) from: Option<Token>,
+    pub(crate) from: Option<RunName>,
+    /// Experiment file that produced the token.
+    #[arg(long, value_name = "FILE", requires = "from")]
+    pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) features: Features,
+}
+
+/// Options of `cargo tumult accept`.
+#[derive(Debug, Args)]
+pub(crate) struct Accept {
+    /// ID of a finding, from the list of the search.
+    pub(crate) finding: RunName,
+    /// Why the finding needs no fix.
+    #[arg(long, value_name = "TEXT", value_parser = reason)]
+    pub(crate) reason: String,
+    #[command(flatten)]
+    pub(crate) origin: Origin,
 }
 
 /// Options of `cargo tumult confirm`.
 #[derive(Debug, Args)]
 pub(crate) struct Confirm {
-    /// ID of a failure mode, or part of its name [default: all].
+    /// ID of a failure mode, part of its name, or an experiment file [default: all in the workspace].
     pub(crate) filter: Option<String>,
+    /// Additional experiment files.
+    #[arg(value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
+    /// Shell command that builds the programs of an experiment file, in the root of the copy that has the bug.
+    #[arg(long, value_name = "COMMAND")]
+    pub(crate) build: Option<String>,
     /// Check only this package of the workspace; can be repeated.
     #[arg(long = "package", short, value_name = "NAME")]
     pub(crate) packages: Vec<String>,
@@ -289,8 +319,8 @@ pub(crate) struct Confirm {
 /// Options of `cargo tumult pin`.
 #[derive(Debug, Args)]
 pub(crate) struct Pin {
-    /// Token from the PIN or REPLAY line of a report, `tm1:…`, or the whole line.
-    pub(crate) token: Token,
+    /// Token from the REPLAY line of a report (`tm1:…`), handle from its PIN line, either whole line, or ID of a finding.
+    pub(crate) token: RunName,
     #[command(flatten)]
     pub(crate) origin: Origin,
 }
@@ -337,8 +367,8 @@ pub(crate) struct Passed {
 /// Options of `cargo tumult replay`.
 #[derive(Debug, Args)]
 pub(crate) struct Replay {
-    /// Token from the REPLAY line of a report, `tm1:…`, or the whole line.
-    pub(crate) token: Token,
+    /// Token from the REPLAY line of a report (`tm1:…`), handle from its PIN line, either whole line, or ID of a finding.
+    pub(crate) token: RunName,
     /// Print the run's events to standard output, one per line.
     #[arg(long)]
     pub(crate) trace: bool,
@@ -393,6 +423,11 @@ pub(crate) fn at_least_one(text: &str) -> Result<u64, String> {
         Err(e) if *e.kind() == IntErrorKind::PosOverflow => Err(format!("expected an integer of at most {}", u64::MAX)),
         _ => Err("expected an integer of at least 1, for example 500".into()),
     }
+}
+
+fn reason(text: &str) -> Result<String, &'static str> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    if words.is_empty() { Err("expected a few words for the reviewers of this change") } else { Ok(words.join(" ")) }
 }
 
 /// Checks a duration. The tests parse the text themselves; checking it here reports a mistake once and before the

@@ -38,7 +38,7 @@ pub(crate) fn first(args: &Run) -> Option<&Path> {
 }
 
 /// Returns whether an argument stands for a file. No name of a test contains a dot.
-fn is_file(argument: &Path) -> bool {
+pub(crate) fn is_file(argument: &Path) -> bool {
     let is_known = |extension: &OsStr| ["toml", "toon"].iter().any(|known| extension.eq_ignore_ascii_case(known));
     argument.extension().is_some_and(|extension| is_known(extension) || argument.is_file())
 }

@@ -32,6 +32,7 @@ pub(crate) fn is_needed(command: &Command) -> bool {
         Command::New(args) => args.from.is_some(),
         // These at most ask cargo for the workspace.
         Command::DescribeTest(_)
+        | Command::Accept(_)
         | Command::Report
         | Command::Merge(_)
         | Command::Check(_)

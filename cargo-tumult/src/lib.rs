@@ -6,7 +6,8 @@
 //! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, `confirm` brings their
 //! bugs back, and `check` judges recorded histories.
 //! `files` runs experiment files through a `companion`, and `ordinary` the tests and programs that
-//! know nothing of tumult. `replay` repeats a run, and `debug` stops it for gdb.
+//! know nothing of tumult. `replay` repeats a run, and `debug` stops it for gdb. `handles` finds a run by its short
+//! name, and `accept` records a harmless finding.
 //! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them. `keeper` ends all
 //! processes of a command that is killed.
 //!
@@ -14,6 +15,7 @@
 //!
 //! This library only lets two executables share their code, and has no stable interface.
 
+mod accept;
 mod args;
 mod budget;
 mod bundle;
@@ -30,6 +32,7 @@ mod estimates;
 mod evidence;
 mod files;
 mod frameworks;
+mod handles;
 mod human;
 mod instrument;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -101,6 +104,7 @@ fn run_subcommand(arguments: &[OsString]) -> Result<ExitCode, error::Error> {
         Command::Crash(args) => Ok(ordinary::crash(&args)),
         Command::DescribeTest(args) => ordinary::describe(&args),
         Command::New(args) => bundle::new(&args),
+        Command::Accept(args) => accept::accept(&args),
         Command::Confirm(args) => confirm::confirm(&args),
         Command::Replay(args) => replay::replay(&args),
         Command::Debug(args) => debug::debug(&args),

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
-use serde_json::json;
+use serde_json::{Value, json};
 use tumult_base::judge::Problem;
+use tumult_runner::search::findings::{Finding, Findings};
 
 use crate::error::Error;
 use crate::output::print_styled;
@@ -47,6 +48,7 @@ pub(crate) fn print(
             "sections": record.failure.as_ref().map(|report| &report.sections),
             "problems": record.problems().iter().map(documented).collect::<Vec<_>>(),
             "test_failures": record.test_failures,
+            "findings": findings(record),
             "covered": record.covered(),
         })
     });
@@ -54,4 +56,20 @@ pub(crate) fn print(
     let others = others.map(|name| json!({ "type": "test", "name": name, "result": "failed", "success": false }));
     let last = json!({ "type": "finished", "success": success });
     tests.chain(others).chain([last]).try_for_each(|message| print_styled(&format!("{message}\n")))
+}
+
+/// Returns the result of `auto`. Its paths do not depend on the directory of the test's results.
+fn findings(record: &Record) -> Option<Value> {
+    let (findings, path) = (record.findings.as_ref()?, |page: &str| record.folder.join(page).display().to_string());
+    let documented = |finding: &Finding| {
+        let mut keys = json!(finding);
+        (keys["page"], keys["catalogue"]) = (json!(finding.page.as_deref().map(path)), json!(finding.precedent()));
+        keys
+    };
+    Some(json!({
+        "list": findings.list.iter().map(documented).collect::<Vec<_>>(),
+        "coverage": findings.coverage,
+        "remaining": findings.remaining(),
+        "page": path(Findings::PAGE),
+    }))
 }

@@ -3,7 +3,7 @@
 //!
 //! The command must never save a run that passes: a regression test that has never failed proves nothing.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use tumult_runner::search::Regressions;
@@ -25,8 +25,9 @@ const LINES: usize = 20;
 
 /// Repeats the run and saves it if it fails.
 pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
-    let token = &args.token;
-    let place = Place::of(token, &args.origin)?;
+    let run = args.token.resolve(&args.origin)?;
+    let token = &run.token;
+    let place = Place::of(token, run.origin())?;
     let mut pinned = regressions(token, &token.contents.test, &place)?;
     let file = relative_path(pinned.path());
     if let Some(line) = pinned.line_of(&token.text) {
@@ -42,6 +43,11 @@ pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
 
 /// Reads the saved runs of a `test` in the token's package.
 pub(crate) fn regressions(token: &Token, test: &str, place: &Place<'_>) -> Result<Regressions, Error> {
+    Ok(Regressions::read(&folder(token, place)?, test)?)
+}
+
+/// Returns the directory with the pins and the known findings of the token's package.
+pub(crate) fn folder(token: &Token, place: &Place<'_>) -> Result<PathBuf, Error> {
     let package = &token.contents.package;
     let root = match place {
         Place::File(file) => file.parent().unwrap_or(file),
@@ -54,7 +60,7 @@ pub(crate) fn regressions(token: &Token, test: &str, place: &Place<'_>) -> Resul
         })?,
     };
     let set = std::env::var_os("TUMULT_REGRESSIONS");
-    Ok(Regressions::read(&Regressions::folder(root, package, set.as_deref()), test)?)
+    Ok(Regressions::folder(root, package, set.as_deref()))
 }
 
 /// Repeats the run and returns its result and its report. Fails if the run passes.

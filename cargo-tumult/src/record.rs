@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
 use tumult_runner::search::census::{CRATE, CausedFailure, Finding, Verdict};
-use tumult_runner::search::{Declaration, Progress, State, Status, Summary, command_name, problem_line};
+use tumult_runner::search::findings::{self, Findings};
+use tumult_runner::search::{Declaration, Handle, Progress, State, Status, Summary, command_name, problem_line};
 use tumult_runner::sections::Report;
 
 use crate::text::{printed_words, shell_words};
@@ -36,12 +37,14 @@ pub(crate) struct Record {
     pub(crate) notes: Vec<String>,
     /// The failures that the faults of a search have caused in a plain test.
     pub(crate) test_failures: Vec<CausedFailure>,
+    /// The result of `auto`.
+    pub(crate) findings: Option<Findings>,
     /// The evidence of a test in which no run has failed. The files of earlier versions have none.
     pub(crate) obligations: Option<Ledger>,
     pub(crate) judgement: Option<Judgement>,
     /// The report as data. Earlier versions wrote only its text.
     pub(crate) failure: Option<Report>,
-    /// Only a test of a harness has it.
+    /// An ordinary test has none.
     pub(crate) declaration: Option<Declaration>,
     /// The mark of the command that has started the test.
     pub(crate) invocation: Option<String>,
@@ -99,6 +102,7 @@ impl Record {
         }
         #[derive(Deserialize)]
         struct Extras {
+            findings: Option<Findings>,
             failure: Option<Report>,
             obligations: Option<Ledger>,
             judgement: Option<Judgement>,
@@ -130,6 +134,7 @@ impl Record {
         let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
         let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
         let Extras {
+            findings,
             declaration,
             failure,
             obligations,
@@ -162,6 +167,7 @@ impl Record {
             verdict,
             notes,
             test_failures,
+            findings,
             failure,
             obligations,
             judgement,
@@ -262,6 +268,18 @@ impl Record {
         Some(replay_command(self.token.as_ref()?, self.features.as_deref()))
     }
 
+    /// Returns the same command with a handle, for a summary below the report. Earlier libraries store no handles.
+    pub(crate) fn short_replay(&self) -> Option<String> {
+        let name = Handle::name_of(self.token.as_ref()?);
+        let handle = Handle::find(&self.folder, &name).filter(|it| !it.options.contains("--manifest-path"))?;
+        Some(replay_command(&handle.finding.map_or(name, |finding| finding.id), None))
+    }
+
+    /// Returns the findings of `auto`, the worst first.
+    pub(crate) fn listed_findings(&self) -> &[findings::Finding] {
+        self.findings.as_ref().map_or(&[], |findings| &findings.list)
+    }
+
     /// Returns the noun for the number in `seeds`.
     pub(crate) fn unit(&self) -> &'static str {
         if self.counts_runs { "run" } else { "seed" }
@@ -277,7 +295,12 @@ impl Record {
 
     /// Returns the page of the failing run, relative to `root`, if it is a file inside `root`. Links are followed first.
     pub(crate) fn page_below(&self, root: &Path) -> Option<PathBuf> {
-        let page = self.folder.join(self.page.as_ref()?).canonicalize().ok().filter(|page| page.is_file())?;
+        self.file_below(self.page.as_ref()?, root)
+    }
+
+    /// Does the same for any `page` in the folder of the test.
+    pub(crate) fn file_below(&self, page: &str, root: &Path) -> Option<PathBuf> {
+        let page = self.folder.join(page).canonicalize().ok().filter(|page| page.is_file())?;
         Some(page.strip_prefix(root.canonicalize().ok()?).ok()?.to_owned())
     }
 }
@@ -294,6 +317,7 @@ impl From<Summary> for Record {
             verdict: None,
             notes: vec![],
             test_failures: vec![],
+            findings: None,
             failure: None,
             obligations: None,
             judgement: None,

@@ -174,8 +174,9 @@ pub(crate) struct Replayed {
 
 /// Repeats the run and prints whether it passes.
 pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
-    let place = Place::of(&args.token, &args.origin)?;
-    let search::Replay { path, seed, .. } = &args.token.contents;
+    let run = args.token.resolve(&args.origin)?;
+    let place = Place::of(&run.token, run.origin())?;
+    let search::Replay { path, seed, .. } = &run.token.contents;
     let verdict = |passes| format!("{path} {} with seed {seed}", if passes { "passes" } else { "fails" });
     let capture = args.pcap.as_deref().map(|file| Capture::begin(file, &place.out()?)).transpose()?;
     let mut variables: Vec<_> = capture.iter().map(|it| ("TUMULT_PCAP", it.temporary.clone())).collect();
@@ -185,7 +186,7 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
         let failed = |e: io::Error| Error::new(format!("keep the trace in {}: {e}", out.display()));
         let file = out.join(format!(".trace-{}", std::process::id()));
         variables.push(("TUMULT_TRACE", file.clone()));
-        let passes = args.token.run(&place, &variables);
+        let passes = run.token.run(&place, &variables);
         let trace = fs::read_to_string(&file);
         let _ = fs::remove_file(&file);
         let passes = passes?.passes;
@@ -194,7 +195,7 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
         say(verdict(passes));
         passes
     } else {
-        let passes = args.token.run(&place, &variables)?.passes;
+        let passes = run.token.run(&place, &variables)?.passes;
         output::line(verdict(passes))?;
         passes
     };

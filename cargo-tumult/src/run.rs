@@ -17,7 +17,7 @@ use crate::files;
 use crate::human::{self, duration};
 use crate::lines::Lines;
 use crate::messages::{self, Format};
-use crate::output::{line, print_styled, say};
+use crate::output::{line, print, print_styled, say};
 use crate::record::Record;
 use crate::replay::Token;
 use crate::summaries::{Since, Summaries};
@@ -114,7 +114,8 @@ fn conclude(
     if format == Format::Json {
         return messages::print(&summaries.read, &command, &tested.lines.failed, tested.success).map(|()| code);
     }
-    let table = table::render(&summaries.read, &tested.lines.failed, command);
+    print(table::findings(&summaries.read, |it| !it.has_new()))?;
+    let table = table::render(&summaries.read, &tested.lines.failed, |it| it.short_replay().or_else(|| command(it)));
     if !table.is_empty() {
         // `console` detects whether standard output supports colours.
         print_styled(&(table.replace("FAILED", &console::style("FAILED").red().bold().to_string()) + "\n"))?;

@@ -126,7 +126,8 @@ fn worst_in(folder: &Path, since: Since) -> PathBuf {
     problems.min_by_key(|file| (is_start(file), file.clone())).unwrap_or_else(|| folder.join(SUMMARY))
 }
 
-fn files(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+/// Returns the paths in a folder; none if it is unreadable.
+pub(crate) fn files(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 

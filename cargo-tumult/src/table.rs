@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tumult_runner::search::findings::Findings;
 use tumult_runner::search::{State, TestKind};
 
 use crate::human::{count, duration};
@@ -116,6 +117,13 @@ fn budgets(summaries: &[Record]) -> String {
         format!("note: the time budget ended {} after {} seeds\n", one_line(&s.full_name()), s.seeds_of_all())
     };
     summaries.iter().filter(|s| s.seeds_left > 0).map(note).collect()
+}
+
+/// Returns the `selected` lists of `auto`. A test prints its own list if that has a new finding.
+pub(crate) fn findings(summaries: &[Record], selected: impl Fn(&Findings) -> bool) -> String {
+    let list =
+        |s: &Record| Some(format!("{}: {}\n\n", one_line(&s.test), s.findings.as_ref().filter(|it| selected(it))?));
+    summaries.iter().filter_map(list).collect()
 }
 
 /// Lists the remarks and the problems of the tests.

@@ -78,8 +78,8 @@ fn said(command: &mut Command) -> (bool, String) {
 fn failing_run_is_pinned_once_with_its_failure_and_cause() {
     let folder = Folder(Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("pin-{}", std::process::id())));
     let (passed, report) = folder.test(true);
-    let token = report.lines().find_map(|line| line.strip_prefix(" PIN     cargo tumult pin ")).expect("a PIN line");
-    let token = token.split(' ').next().unwrap();
+    let handle = report.lines().find_map(|line| line.strip_prefix(" PIN     cargo tumult pin ")).expect("a PIN line");
+    let token = report.split_once(" REPLAY  TUMULT_REPLAY=").unwrap().1.split(' ').next().unwrap();
     assert!(!passed);
 
     // A run that passes cannot be pinned.
@@ -90,7 +90,7 @@ fn failing_run_is_pinned_once_with_its_failure_and_cause() {
     );
     assert!(!folder.pinned().exists());
 
-    let (done, text) = folder.pin(token, true);
+    let (done, text) = folder.pin(handle, true);
     assert!(done && text.contains("pinned in ") && text.contains("pin__planted_pause_fails_the_worker.txt:"), "{text}");
     let file = fs::read_to_string(folder.pinned()).unwrap();
     for part in [

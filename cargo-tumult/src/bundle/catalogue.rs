@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::document::Document;
 use super::number::Number;
 use crate::error::Error;
 use crate::run::relative_path;
@@ -38,6 +39,14 @@ impl Catalogue {
         let mut catalogue = Self::default();
         catalogue.walk(package.root(), true)?;
         Ok(catalogue)
+    }
+
+    /// Reads the experiment files in the directory of `file`, except for invalid ones.
+    pub(super) fn beside(file: &Path) -> Self {
+        let is_experiment = |path: &PathBuf| path.extension().is_some_and(|it| it == "toml" || it == "toon");
+        let all = crate::summaries::files(&file.with_file_name(".")).filter(is_experiment);
+        let declared = all.filter_map(|path| Some((Document::read(&path).ok()?.mode()?, path))).collect();
+        Self { declared, ..Self::default() }
     }
 
     fn walk(&mut self, folder: &Path, is_root: bool) -> Result<(), Error> {

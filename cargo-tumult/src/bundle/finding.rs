@@ -5,14 +5,17 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use askama::Template as _;
+use tumult_runner::search::findings::{Finding, Known, Standing};
 use tumult_runner::search::{Declaration, census};
 use tumult_runner::sections::{Label, Report};
 
 use super::catalogue::Catalogue;
 use super::source::{Scenario, TestSource};
-use super::{failed, replace};
-use crate::args::New;
+use super::{Number, failed, replace};
+use crate::accept;
+use crate::args::{New, Origin};
 use crate::error::Error;
+use crate::handles::{NamedRun, RunName, origin_of};
 use crate::ordinary::Build;
 use crate::output::line;
 use crate::pin;
@@ -31,25 +34,63 @@ struct Description<'a> {
     seed: tumult_base::Seed,
 }
 
-/// Repeats the run of `token`, and creates the failure mode.
-pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
+/// Creates the failure mode of a run.
+pub(super) fn new(args: &New, name: &RunName) -> Result<ExitCode, Error> {
+    let given = Origin { file: args.file.clone(), build: Build::with(args.features.clone()), ..origin_of(vec![])? };
+    let run = name.look_up(&given)?;
+    if let Some(Finding { id, standing: Standing::Review, .. }) = &run.finding {
+        return Err(Error::new(format!(
+            "keep finding {id}: it is listed for review, so it has no failure to reproduce; declare a check that it \
+             violates, or use `accept`"
+        )));
+    }
+    if run.token.contents.target == census::CRATE {
+        return Err(unsuitable(args, &run.token));
+    }
+    match Place::of(&run.token, run.origin())? {
+        Place::File(file) => super::file::new(args, &run, file),
+        place => of_test(args, &run, &place),
+    }
+}
+
+fn unsuitable(args: &New, token: &Token) -> Error {
+    let other = if token.contents.is_of_auto { ", or `accept` the finding" } else { "" };
+    Error::new(format!(
+        "create {} from `{}`: expected a function in this workspace with `#[tumult_sim::test]` and without \
+         `#[should_panic]`; change its attributes, or keep the run with `pin`{other}",
+        args.id, token.contents.path
+    ))
+}
+
+/// Adds the finding of a run to the `known` ones of the original test, and says whether that test still fails.
+pub(super) fn record_as_kept(run: &NamedRun<'_>, mut known: Known, id: Number) -> Result<(), Error> {
+    let test = &run.token.contents.path;
+    let Some(finding) = &run.finding else {
+        return line(format_args!("`{test}` still fails; ignore or remove it until the bug is fixed"));
+    };
+    known.keep(&finding.key, &id.to_string())?;
+    let file = relative_path(known.path());
+    line(format_args!(
+        "added finding {} to {}: it does not fail `{test}` while {id} is open",
+        finding.id,
+        file.display()
+    ))
+}
+
+/// Repeats the run of a Rust test, and adds the failure mode to its file.
+fn of_test(args: &New, run: &NamedRun<'_>, place: &Place<'_>) -> Result<ExitCode, Error> {
+    let token = &run.token;
     let (id, test) = (args.id.to_string(), &token.contents.path);
     let refused = |why: &str| Error::new(format!("create {id} from `{test}`: {why}"));
-    let unsuitable = || {
-        refused(
-            "expected a function in this workspace with `#[tumult_sim::test]` and without `#[should_panic]`; \
-             change its attributes, or keep the run with `pin`",
-        )
-    };
-    let build = Build::with(args.features.clone());
-    let workspace = build.workspace()?;
-    let package = workspace.package(&token.contents.package).filter(|_| token.contents.target != census::CRATE);
+    let unsuitable = || unsuitable(args, token);
+    let Place::Workspace(workspace, _) = place else { return Err(unsuitable()) };
+    let package = workspace.package(&token.contents.package);
     let (package, library) = package.and_then(|it| Some((it, it.library()?))).ok_or_else(unsuitable)?;
     Catalogue::read(package)?.check_is_free(args.id)?;
     let root = workspace.root();
-    let place = Place::Workspace(Box::new(workspace), &build);
+    let known = accept::known(token, place)?;
 
-    let (record, report) = pin::report(token, &place)?;
+    let (record, report) = pin::report(token, place)?;
     let (Some(Declaration { file, line: number, symptom: Some(symptom), only_draws_faults, .. }), Some(shrunk)) =
         (&record.declaration, &record.token)
     else {
@@ -68,23 +109,26 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let invariant =
         record.violated.keys().find(|id| !id.contains(char::is_lowercase) && source.body.contains(&format!("({id},")));
     let failure = invariant.map_or_else(|| format!("symptom = {symptom:?}"), |id| format!("violates = [{id}]"));
-    let keys = vec![format!("id = {id:?}"), "open".to_owned(), failure, format!("spec = \"{module}.md\"")];
+    let mut keys = vec![format!("id = {id:?}"), "open".to_owned(), failure, format!("spec = \"{module}.md\"")];
+    let is_of_auto = token.contents.is_of_auto;
+    keys.extend(is_of_auto.then(|| "search = \"auto\"".to_owned()));
     // The checks of a test may rely on the times of its declared faults, and an exhaustive search finds its own again.
-    let plan = shrunk.contents.plan.as_deref().filter(|plan| *only_draws_faults && !plan.trim().is_empty());
+    let plan =
+        shrunk.contents.plan.as_deref().filter(|plan| *only_draws_faults && !is_of_auto && !plan.trim().is_empty());
     let scenario = Scenario { library: &library.krate, name, title: &sentence(args.name.text()), keys, plan };
     let after = with_scenario(&before, &source, &scenario, converts);
     let (violates, seed) = (invariant.unwrap_or(symptom), shrunk.contents.seed);
     let description = Description { id: &id, name: args.name.text(), report: &report, violates, test, seed };
     let spec = file.with_file_name(format!("{module}.md"));
     let repro = format!("{}::{module}::repro", token.contents.test.rsplit_once("::").unwrap_or_default().0);
-    let [old_pins, new_pins] = [&token.contents.test, &repro].map(|test| pin::regressions(token, test, &place));
+    let [old_pins, new_pins] = [&token.contents.test, &repro].map(|test| pin::regressions(token, test, place));
     let (old_pins, new_pins) = (old_pins?.path().to_owned(), new_pins?.path().to_owned());
 
     write(&spec, &description.render().map_err(|e| refused(&e.to_string()))?, &file, &after)?;
     if converts && old_pins.exists() && !new_pins.exists() {
         fs::rename(&old_pins, &new_pins).map_err(|e| failed("move", &old_pins, &e))?;
     }
-    pin::regressions(token, &repro, &place)?.pin(&shrunk.text, &pin::comment_lines(&shrunk, &report))?;
+    pin::regressions(token, &repro, place)?.pin(&shrunk.text, &pin::comment_lines(&shrunk, &report))?;
     let [file, spec, pins] = [file, spec, new_pins].map(|path| relative_path(&path).display().to_string());
     line(format_args!("wrote the open failure mode `{name}` to {file}\ndrafted {spec}\npinned the run in {pins}"))?;
     if symptom.ends_with("right` failed") {
@@ -93,7 +137,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
         )?;
     }
     if !converts {
-        line(format_args!("`{test}` still fails; ignore or remove it until the bug is fixed"))?;
+        record_as_kept(run, known, args.id)?;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -1,10 +1,12 @@
 //! `cargo tumult new`: creates a failure mode from a template, which compiles but fails until it is written.
-//! `finding` starts from a failing run instead.
+//! `finding` starts from a failing run instead, and `file` does so with the `document` of an experiment file.
 //!
 //! The command checks everything that it can before it writes a file, and it never leaves a partial result. It creates
 //! the folder first and deletes it if a later step fails; the last step replaces the parent module's file atomically.
 
 mod catalogue;
+mod document;
+mod file;
 mod finding;
 mod name;
 mod number;
@@ -60,8 +62,8 @@ pub(crate) fn modes<'a>(packages: impl Iterator<Item = &'a Package>) -> Vec<(Str
 
 /// Creates the failure mode.
 pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
-    if let Some(token) = &args.from {
-        return finding::new(args, token);
+    if let Some(name) = &args.from {
+        return finding::new(args, name);
     }
     let (workspace, manifest) = Workspace::of_current_folder()?;
     let (package, catalogue) = choose_package(&workspace, &manifest, args.package.as_deref())?;

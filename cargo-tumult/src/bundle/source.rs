@@ -126,7 +126,11 @@ impl<'a> TestSource<'a> {
         lines.extend(self.attributes.iter().any(|it| it.starts_with("///")).then(|| "///".to_owned()));
         lines.extend(self.attributes.iter().copied().map(str::to_owned));
         lines.push(format!("#[{library}::failure_mode("));
-        let keys = keys.iter().map(String::as_str).chain(kept.iter().copied()).filter(|it| !it.is_empty());
+        let is_search = |key: &str| key.split('=').next().is_some_and(|name| name.trim() == "search");
+        let stays = |key: &&str| !is_search(key) || !keys.iter().any(|new| is_search(new));
+        let kept =
+            kept.iter().map(|list| list.split(',').filter(stays).collect::<Vec<_>>().join(",").trim().to_owned());
+        let keys = keys.iter().cloned().chain(kept).filter(|it| !it.is_empty());
         lines.extend(keys.map(|key| format!("    {key},")));
         lines.push(")]".to_owned());
         lines

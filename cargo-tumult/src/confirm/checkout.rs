@@ -1,10 +1,11 @@
-//! [`Checkout`]: a copy of the workspace that has a fixed bug again.
+//! [`Checkout`]: a copy of a workspace or a project that has a fixed bug again.
 
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use tumult_journal::atomic_file;
 use tumult_runner::search::BugSource;
 
 use super::{Dependencies, manifests};
@@ -23,6 +24,9 @@ pub(super) struct Checkout {
 }
 
 impl Checkout {
+    /// The name of its directory.
+    pub(super) const FOLDER: &str = "tumult-confirm";
+
     /// Copies the workspace, and applies the revision, the patch and the versions in this order. `scenario` is the path of the
     /// failure mode's file within the workspace.
     pub(super) fn with_bug(
@@ -31,27 +35,36 @@ impl Checkout {
         scenario: &Path,
         bug: &BugSource,
     ) -> Result<Self, Error> {
-        let (root, folder) = (workspace.root(), workspace.target_folder().join("tumult-confirm"));
+        let (root, folder) = (workspace.root(), workspace.target_folder().join(Self::FOLDER));
         let failed = |e: io::Error| Error::new(format!("copy the workspace to {}: {e}", folder.display()));
-        let lock = fs::create_dir_all(&folder).and_then(|()| File::create(folder.join("lock"))).map_err(failed)?;
-        lock.lock().map_err(failed)?;
-        let checkout = Self { folder: folder.clone(), _lock: lock };
-        _ = fs::remove_dir_all(checkout.source());
+        let checkout = Self::empty(&folder).map_err(failed)?;
         copy(&root, &checkout.source(), workspace).map_err(failed)?;
-        if let Some(revision) = &bug.revision {
-            let patch = folder.join("revision.patch");
-            fs::write(&patch, changes_since(&root, revision, scenario)?).map_err(failed)?;
-            checkout.apply(&patch)?;
-        }
-        if let Some(patch) = &bug.patch {
-            checkout.apply(&root.join(scenario).with_file_name(patch))?;
-        }
+        checkout.bring_back(bug, &root, scenario, &KEPT)?;
         manifests::adapt(workspace, &checkout.source(), &bug.versions)?;
         dependencies.copy_to(&checkout.target()).map_err(failed)?;
         Ok(checkout)
     }
 
-    fn source(&self) -> PathBuf {
+    /// Locks the directory, and removes an earlier copy.
+    pub(super) fn empty(folder: &Path) -> io::Result<Self> {
+        let lock = fs::create_dir_all(folder).and_then(|()| File::create(folder.join("lock")))?;
+        lock.lock()?;
+        let checkout = Self { folder: folder.to_owned(), _lock: lock };
+        _ = fs::remove_dir_all(checkout.source());
+        Ok(checkout)
+    }
+
+    /// Applies the revision and the patch to the copy of `root`. The revision spares the scenario and the `kept` patterns.
+    pub(super) fn bring_back(&self, bug: &BugSource, root: &Path, scenario: &Path, kept: &[&str]) -> Result<(), Error> {
+        if let Some(revision) = &bug.revision {
+            let patch = self.folder.join("revision.patch");
+            atomic_file::replace(&patch, &changes_since(root, revision, scenario, kept)?)?;
+            self.apply(&patch)?;
+        }
+        bug.patch.iter().try_for_each(|patch| self.apply(&root.join(scenario).with_file_name(patch)))
+    }
+
+    pub(super) fn source(&self) -> PathBuf {
         self.folder.join("source")
     }
 
@@ -93,12 +106,12 @@ impl Checkout {
 }
 
 /// Returns the patch from a revision to the current files, without the tests.
-fn changes_since(root: &Path, revision: &str, scenario: &Path) -> Result<Vec<u8>, Error> {
+fn changes_since(root: &Path, revision: &str, scenario: &Path, kept: &[&str]) -> Result<Vec<u8>, Error> {
     let failed = |why: &str| Error::new(format!("restore revision `{revision}`: {why}"));
     let mut command = Command::new("git");
     command.current_dir(root).args(["diff-index", "--binary", "--relative", "--end-of-options", revision, "--", "."]);
     command
-        .args(KEPT.map(|pattern| format!(":(exclude,glob){pattern}")))
+        .args(kept.iter().map(|pattern| format!(":(exclude,glob){pattern}")))
         .arg(format!(":(exclude){}", scenario.display()));
     let patch = output(&mut command)
         .map_err(|why| failed(&format!("{why}; correct it, or fetch it if this clone is shallow")))?;
@@ -109,7 +122,7 @@ fn changes_since(root: &Path, revision: &str, scenario: &Path) -> Result<Vec<u8>
 }
 
 /// Returns the output of git, or its complaint.
-fn output(git: &mut Command) -> Result<Vec<u8>, String> {
+pub(super) fn output(git: &mut Command) -> Result<Vec<u8>, String> {
     let output = git.output().map_err(|e| format!("git did not start ({e})"))?;
     let complaint = || String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or_default().to_owned();
     output.status.success().then(|| output.stdout.clone()).ok_or_else(complaint)

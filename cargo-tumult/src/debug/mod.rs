@@ -14,6 +14,7 @@ use tumult_runner::search::debug::{self, At, Output, Request, State, Stopped};
 
 use crate::args::Origin;
 use crate::error::Error;
+use crate::handles::RunName;
 use crate::output::{line, say};
 use crate::replay::{Place, Token};
 use crate::text::{shell_words, split_words};
@@ -25,8 +26,8 @@ const LOG: &str = "output";
 /// Options of `cargo tumult debug`.
 #[derive(Debug, Args)]
 pub(crate) struct Debugging {
-    /// Token from the REPLAY line of a report, `tm1:…`, or the whole line.
-    token: Token,
+    /// Token from the REPLAY line of a report (`tm1:…`), handle from its PIN line, either whole line, or ID of a finding.
+    token: RunName,
     /// Stop at the event with this number, at a virtual time such as 1.25s, at the last `power-loss`, or at the
     /// `failure` [default: failure; power-loss for the disk of a `crash` run].
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
@@ -83,15 +84,16 @@ impl Drop for Folder {
 
 /// Replays the run up to the moment, and shows or writes its state.
 pub(crate) fn debug(args: &Debugging) -> Result<ExitCode, Error> {
-    let place = Place::of(&args.token, &args.origin)?;
-    let output = output(args)?;
+    let run = args.token.resolve(&args.origin)?;
+    let place = Place::of(&run.token, run.origin())?;
+    let output = output(args, &run.token)?;
     let folder = Folder(place.out()?.join(format!(".debug-{}", std::process::id())));
     let failed = |e| Error::new(format!("create {}: {e}", folder.0.display()));
     fs::create_dir_all(&folder.0).map_err(failed)?;
     let path = std::path::absolute(&folder.0).map_err(failed)?;
 
     let this = std::env::current_exe().map_err(|e| Error::new(format!("find this command: {e}")))?;
-    let command = [this.to_string_lossy().into_owned(), "replay".into(), args.token.text.clone()];
+    let command = [this.to_string_lossy().into_owned(), "replay".into(), run.token.text.clone()];
     // A run that waits for the user must not be ended. The results of the last search stay.
     let mut variables = vec![
         ("TUMULT_PATIENCE", "1000h".to_owned()),
@@ -99,24 +101,24 @@ pub(crate) fn debug(args: &Debugging) -> Result<ExitCode, Error> {
         ("TUMULT_OUT", path.join("out").to_string_lossy().into_owned()),
     ];
     // Then gdb lists all simulated threads.
-    let is_in_one_process = matches!(place, Place::Workspace(..)) && !args.token.contents.has_executables;
+    let is_in_one_process = matches!(place, Place::Workspace(..)) && !run.token.contents.has_executables;
     if output == Output::Debugger && is_in_one_process && std::env::var_os("TUMULT_HANDOVER").is_none() {
         variables.push(("TUMULT_HANDOVER", "futex".to_owned()));
     }
     // The check of `crash` may repair the disk.
-    let default = if args.disk.is_some() && args.origin.check.is_some() { "power-loss" } else { "failure" };
+    let default = if args.disk.is_some() && run.origin().check.is_some() { "power-loss" } else { "failure" };
     let request =
         Request { at: args.at.as_deref().unwrap_or(default).to_owned(), process: args.process.clone(), output };
     let has_keeper = cfg!(all(target_os = "linux", target_env = "gnu"));
     let replaying =
-        Replaying { command: [&command[..], &args.origin.options()].concat(), variables, request, has_keeper };
+        Replaying { command: [&command[..], &run.origin().options()].concat(), variables, request, has_keeper };
     match &replaying.request.output {
         Output::Debugger => start_gdb(args, &replaying, &path),
         Output::Core(to) | Output::Disk(to) => write_state(&replaying, &path, to).map(|()| ExitCode::SUCCESS),
     }
 }
 
-fn output(args: &Debugging) -> Result<Output, Error> {
+fn output(args: &Debugging, token: &Token) -> Result<Output, Error> {
     let absolute =
         |path: &Path| std::path::absolute(path).map_err(|e| Error::new(format!("use `{}`: {e}", path.display())));
     match (&args.disk, &args.core) {
@@ -124,7 +126,7 @@ fn output(args: &Debugging) -> Result<Output, Error> {
             Err(Error::new(format!("write the disk to `{}`: it exists; name a new or empty directory", to.display())))
         }
         (Some(to), _) => absolute(to).map(Output::Disk),
-        (_, Some(_)) if !args.token.contents.has_executables => {
+        (_, Some(_)) if !token.contents.has_executables => {
             Err(Error::new("use `--core`: only an executable has a core file, and this token names none; remove it"))
         }
         (_, Some(to)) => absolute(to).map(Output::Core),

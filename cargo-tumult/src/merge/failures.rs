@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tumult_runner::search::Replay;
+use tumult_runner::search::findings::{Finding, Standing};
 
-use super::Machine;
+use super::{Machine, findings, joined};
 use crate::record::{Record, Share, replay_command};
 use crate::text::one_line;
 
@@ -65,6 +66,9 @@ pub(crate) struct Failure {
     /// The report of this run.
     #[serde(skip)]
     pub(super) report: Option<String>,
+    /// Whether it is a finding of `auto` in this night. The list of its test then has the details.
+    #[serde(skip)]
+    pub(super) is_finding: bool,
 }
 
 /// A search that ended with a failure.
@@ -80,9 +84,10 @@ pub(super) struct Origin {
 /// Returns the failures of the machines by their signatures.
 pub(super) fn group(machines: &[Machine]) -> BTreeMap<String, Failure> {
     let mut found: BTreeMap<String, Failure> = BTreeMap::new();
+    let tests = joined::join(machines);
     for machine in machines {
-        for record in machine.records.iter().filter(|record| record.is_failed()) {
-            let failure = Failure::of(record, machine);
+        let failed = machine.records.iter().filter(|record| record.is_failed());
+        for failure in failed.flat_map(|record| Failure::all_of(record, machine, &tests)) {
             match found.get_mut(&failure.signature) {
                 Some(known) => known.add(failure),
                 None => drop(found.insert(failure.signature.clone(), failure)),
@@ -93,6 +98,21 @@ pub(super) fn group(machines: &[Machine]) -> BTreeMap<String, Failure> {
 }
 
 impl Failure {
+    /// Returns one failure for each new finding of a record, as the joined `tests` list it, or else its only failure.
+    fn all_of(record: &Record, machine: &Machine, tests: &[Record]) -> Vec<Self> {
+        let joined = tests.iter().filter(|it| it.full_name() == record.full_name()).flat_map(Record::listed_findings);
+        let is_own = |it: &&Finding| record.listed_findings().iter().any(|own| it.key.covers(&own.key));
+        let of_finding = |finding: &Finding| Self {
+            signature: without_controls(&findings::signature(record, finding)),
+            token: Some(finding.token.clone()),
+            page: Some(findings::page(record)),
+            is_finding: true,
+            ..Self::of(record, machine)
+        };
+        let all: Vec<Self> = joined.filter(|it| it.standing == Standing::New).filter(is_own).map(of_finding).collect();
+        if all.is_empty() { vec![Self::of(record, machine)] } else { all }
+    }
+
     fn of(record: &Record, machine: &Machine) -> Self {
         let test = record.full_name();
         // A test without a failing run failed by its verdict on all seeds, for example because nothing was violated.
@@ -110,6 +130,7 @@ impl Failure {
             features: record.features.clone(),
             page: record.page_below(&machine.folder).map(|page| machine.folder.join(page)),
             report: record.report.clone(),
+            is_finding: false,
         }
     }
 
@@ -140,7 +161,7 @@ impl Failure {
 
     /// Copies the page of the smallest run to `out`, so that the folder is complete without those of the machines.
     pub(super) fn copy_page(&mut self, out: &Path) -> io::Result<()> {
-        let Some(page) = self.page.take() else { return Ok(()) };
+        let Some(page) = self.page.take_if(|_| !self.is_finding) else { return Ok(()) };
         let test = self.tests.first().map_or("", String::as_str);
         let seed = page.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
         let allowed = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
@@ -175,7 +196,7 @@ impl fmt::Display for Failure {
         if self.nights_unchecked > 0 {
             writeln!(f, "        in an earlier nightly run; the seeds that found it have not run since")?;
         }
-        match self.replay().filter(|_| !self.is_gone()) {
+        match self.replay().filter(|_| !self.is_gone() && !self.is_finding) {
             Some(command) => writeln!(f, "REPLAY  {command}"),
             None => Ok(()),
         }

@@ -88,7 +88,14 @@ fn of(shares: &[&Record]) -> Record {
     // A site is unreached only if no share reached it.
     joined.gaps.retain(|gap| ran.iter().all(|s| s.gaps.contains(gap)));
     let notes = shares.iter().flat_map(|s| s.notes.clone()).collect::<BTreeSet<_>>().into_iter().collect();
-    Record { share: None, notes, seeds_left: sum(|s| s.seeds_left), summary: joined, ..first.clone() }
+    Record {
+        share: None,
+        findings: super::findings::join(shares),
+        notes,
+        seeds_left: sum(|s| s.seeds_left),
+        summary: joined,
+        ..first.clone()
+    }
 }
 
 #[cfg(test)]

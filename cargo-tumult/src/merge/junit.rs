@@ -1,10 +1,11 @@
 //! The results as JUnit XML, for the CI system. A failed test is a `failure`, an unsupported one is
-//! `skipped`, and missing results are an `error`.
+//! `skipped`, and missing results are an `error`. Each finding of `auto` is a test case of its own.
 
 use std::collections::BTreeMap;
 
 use askama::Template;
 use tumult_runner::search::census::Finding;
+use tumult_runner::search::findings::Standing;
 
 use super::Failure;
 use crate::record::Record;
@@ -31,7 +32,7 @@ struct Suite<'a> {
 /// A test.
 #[derive(Debug)]
 struct Case<'a> {
-    name: &'a str,
+    name: String,
     seconds: String,
     /// The reason for which the test has no verdict.
     skipped: Option<String>,
@@ -48,15 +49,30 @@ impl<'a> JUnit<'a> {
             let name = test.full_name();
             let own = failures.iter().filter(|f| f.is_present() && f.tests.contains(&name));
             suites.entry(&test.package).or_default().push(Case {
-                name: &test.test,
+                name: test.test.clone(),
                 seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
                 skipped: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| match it.finding {
                     Finding::Idle => "the test sends no request".into(),
                     _ => format!("the simulation does not support {}", it.reason),
                 }),
                 problems: test.problem_lines().join("\n"),
-                failures: own.map(|failure| (failure, text(test, failure))).collect(),
+                failures: own
+                    .clone()
+                    .filter(|it| !it.is_finding)
+                    .map(|failure| (failure, text(test, failure)))
+                    .collect(),
             });
+            for finding in test.listed_findings() {
+                let failure = own.clone().find(|it| it.is_finding && it.token.as_ref() == Some(&finding.token));
+                let is_new = finding.standing == Standing::New;
+                suites.entry(&test.package).or_default().push(Case {
+                    name: format!("{}: {} (finding {})", test.test, finding.key.symptom, finding.id),
+                    seconds: "0.000".into(),
+                    skipped: (!is_new).then(|| finding.standing.to_string()),
+                    problems: if is_new { String::new() } else { finding.to_string() },
+                    failures: Vec::from_iter(failure.filter(|_| is_new).map(|it| (it, finding.to_string()))),
+                });
+            }
         }
         let suite = |(package, cases): (_, Vec<Case<'a>>)| {
             let failed = cases.iter().filter(|case| !case.failures.is_empty()).count();
@@ -64,7 +80,8 @@ impl<'a> JUnit<'a> {
         };
         let suites: Vec<Suite<'_>> = suites.into_iter().map(suite).collect();
         let failed = suites.iter().map(|suite| suite.failed).sum();
-        Self { failed, suites, tests: tests.len() + missing.len(), missing }
+        let cases: usize = suites.iter().map(|suite| suite.cases.len()).sum();
+        Self { failed, suites, tests: cases + missing.len(), missing }
     }
 }
 

@@ -1,12 +1,14 @@
 //! `cargo tumult merge`: joins the results of several machines, and compares the failures with those of the last night.
 //!
 //! `machines` reads the results, `shares` finds missing and repeated ones, `joined` combines those of each test,
-//! `failures` groups the failures by their signature, and `night` compares them with the last night. The result is a
+//! `findings` those of `auto`, `failures` groups the failures by their signature, and `night` compares them
+//! with the last night. The result is a
 //! table, an HTML page, JUnit XML for the CI system, and `merged.json`, with which the next night is compared.
 //!
 //! *Must never* report success if a test failed or did not finish on any machine, or if a machine left no results.
 
 mod failures;
+mod findings;
 mod joined;
 mod junit;
 mod machines;
@@ -25,7 +27,7 @@ use askama::Template;
 use crate::args::Merge;
 use crate::error::Error;
 use crate::human::{count, duration};
-use crate::output::{line, say};
+use crate::output::{line, print, say};
 use crate::record::{Record, total};
 use crate::text::{one_line, visible};
 use crate::{ordinary, table, unfinished, workspace};
@@ -74,6 +76,7 @@ pub(crate) fn merge(args: &Merge) -> Result<ExitCode, Error> {
             say(format_args!("warning: {}", failed("copy an HTML report to", &out, &e)));
         }
     }
+    tests.iter().try_for_each(|test| findings::write_page(test, &machines, &out))?;
     let merged = Merged {
         tests: &tests,
         failures: &night.failures,
@@ -122,6 +125,7 @@ fn failed(what: &str, path: &Path, error: &io::Error) -> Error {
 impl Merged<'_> {
     /// Prints the table of tests, and an entry for each failure and each missing share.
     fn print(&self) -> Result<(), Error> {
+        print(table::findings(self.tests, |it| !it.coverage.is_empty()))?;
         // The entries of the failures have the commands.
         let (ordinary, others): (Vec<Record>, _) = self.tests.iter().cloned().partition(|test| test.verdict.is_some());
         line(table::render(&others, &BTreeSet::new(), |_| None) + &ordinary::table(&ordinary))?;

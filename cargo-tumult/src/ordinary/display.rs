@@ -106,7 +106,8 @@ impl Drop for Display {
 
 /// Returns a text that is equal for tests which panic at one line, with one message, for one kind of reason.
 fn cause(record: &Record) -> Option<String> {
-    let report = record.failure.as_ref().filter(|report| record.is_failed() && report.is_panic)?;
+    let report =
+        record.failure.as_ref().filter(|report| record.is_failed() && report.is_panic && record.findings.is_none())?;
     let [why, missing] = [Label::Why, Label::Missing].map(|label| report.text_of(&[label]));
     let kind = why.split([':', '(', '\n']).next()?;
     Some(format!("{} {} {} {kind} {missing}", record.package, record.outcome(), record.verdict.as_ref()?.reason))

@@ -214,9 +214,11 @@ fn print_results(
     begun: Instant,
     varied: Option<&str>,
 ) -> Result<(), Error> {
+    // Most tests of a suite send no request.
+    print(crate::table::findings(records, |it| !it.has_new() && !it.coverage.is_empty()))?;
     print(table(records))?;
     for record in records.iter().filter(|record| record.is_failed() && record.finding() != Some(Finding::Failing)) {
-        if let Some(command) = record.replay() {
+        if let Some(command) = record.short_replay().or_else(|| record.replay()) {
             line(format_args!("\nFAILED  {}\nREPLAY  {command}", one_line(&record.test)))?;
         }
     }

@@ -17,6 +17,11 @@ const REASON_LEN_MAX: usize = 100;
 
 /// Takes the place of [`varied`] in a search of requests.
 pub(super) fn checks_of(search: &str, records: &[Record]) -> String {
+    if search == "auto" {
+        let cases = records.iter().flat_map(|record| &record.findings).flat_map(|findings| &findings.coverage);
+        let cases = count(total(cases.map(|it| it.tried)), "case");
+        return format!("checked: {cases} against the undisturbed run, hangs, the tests' own results");
+    }
     let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
     if search == "races" {
         let effects = ledgers.flat_map(|ledger| ledger.counts(Obligation::Effects));

@@ -137,7 +137,7 @@ impl Ran {
 
     /// Returns the command of the line PIN.
     fn pin(&self) -> &str {
-        self.line("PIN ").split(" (writes").next().unwrap()
+        self.line("PIN ")
     }
 }
 
