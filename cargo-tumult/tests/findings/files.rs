@@ -1,0 +1,95 @@
+//! Keeps, accepts and confirms the failures of experiment files.
+
+use crate::{Project, RESULTS, SEARCH, ids, line};
+
+const MODE: &str = "fm_001_lost_effect.toml";
+const VERIFY: &str = "verify = { http = 'http://web:8000/note-{n}', expect = 'text' }\nrequest =";
+
+#[test]
+fn finding_is_kept_fixed_and_confirmed() {
+    let project = Project::new();
+    project.run("git init; git add .; git -c user.name=A -c user.email=a@example.com commit -m Begin", 0, &[]);
+    project.run("python3 -m venv --without-pip .venv", 0, &[]);
+    project.edit("notes.toml", "python3", ".venv/bin/python");
+    let found = project.run(SEARCH, 1, &["2 new failure modes"]);
+    let [lost, partial] = ids(&found)[..] else { panic!("expected two findings") };
+
+    // A replay replaces the summary, but the IDs stay valid.
+    project.run(line(&found, "REPLAY"), 1, &["LOST_EFFECT", "notes fails"]);
+    project.run(line(&found, " KEEP"), 0, &[MODE]);
+    assert!(project.read(MODE).starts_with("# A service that forgets to sync.\ntitle = \"lost effect\" # One file"));
+    project.run(&format!("tumult new FM_1 other --from {partial}"), 1, &["the next free ID is FM_2"]);
+    project.run(&format!("tumult accept {partial} --reason ' '"), 2, &["expected a few words"]);
+    project.run(&format!("tumult accept {partial} --reason 'clients retry'"), 0, &["commit the file"]);
+
+    project.edit("notes.py", "    if method", "    print(method, flush=True)\n    if method");
+    let known = project.run(&format!("{SEARCH} --strict"), 0, &["kept as FM_001", "accepted (clients retry)"]);
+    assert_eq!(ids(&known), [lost, partial]);
+    assert!(project.read(line(&known, " OPEN")).contains("no new failure mode, 2 known"));
+    assert!(!project.has(&format!("{RESULTS}/findings/{lost}")) && !known.contains("score"));
+    let (run, confirm) = (format!("tumult run --strict {MODE}"), format!("tumult confirm {MODE}"));
+    project.run(&run, 0, &["open"]);
+
+    project.edit(MODE, "open = true", "fixed = '1.1', bug_revision = 'HEAD'");
+    project.run(&confirm, 1, &["but the bug is present", "does not pass with the current code"]);
+    project.run(SEARCH, 1, &["1 new failure mode, 1 known", "FM_001, which is no longer", "tumult new FM_002"]);
+
+    project.edit("notes.py", "DURABLE = False", "DURABLE = True");
+    let fixed = project.read("notes.py");
+    project.run(&run, 0, &["fixed (1.1)"]);
+    project.run(&confirm, 0, &["caught: LOST_EFFECT", "caught again: 1 of 1"]);
+    assert_eq!(project.read("notes.py"), fixed);
+
+    project.run(&format!("tumult new FM_002 late --from {lost}"), 1, &["does not reproduce the failure"]);
+    assert!(!project.has("fm_002_late.toml") && !project.has("tumult-regressions/experiment__fm_002__repro.txt"));
+}
+
+#[test]
+fn failure_of_a_seed_is_kept_and_confirmed_with_a_patch_and_a_build() {
+    let project = Project::new();
+    project.edit("notes.toml", "request =", VERIFY);
+    project.edit("notes.toml", "seeds = 1", "seeds = 1\nfaults = ['at 500ms power-loss web for 500ms']");
+    project.edit("notes.toml", "= \"notes.py\"", "= 'out/notes.py'");
+    let build = "mkdir -p out; touch out/CACHEDIR.TAG; cp notes.py out";
+    let found = project.run(&format!("{build}; tumult run notes.toml"), 1, &[]);
+    assert_eq!(found.matches("tm1:").count(), 1);
+    let pin = line(&found, " PIN");
+    project.run(&pin.replace("pin", "accept --reason none"), 1, &["have no finding for it"]);
+    project.run(&pin.replace("pin", "debug --process web --disk disk"), 0, &["wrote the disk"]);
+    project.run(pin, 0, &["pinned in "]);
+    project.run(&format!("tumult pin ' PIN     {pin}' --file ./notes.toml"), 0, &["already contains this run"]);
+    project.run("tumult pin 0123abcd", 1, &["failed to find `0123abcd`", "use the token"]);
+    project.run(&format!("tumult new FM_001 'lost effect' --from '{}'", line(&found, " REPLAY")), 0, &["still fails"]);
+
+    let confirm = format!("tumult confirm {MODE}");
+    project.edit(MODE, "open = true", "open = true, bug_patch = 'fix.patch'");
+    project.run(&confirm, 1, &["add `fixed`"]);
+    project.edit(MODE, "open = true", "fixed = '1.1'");
+    project.edit("notes.py", "DURABLE = False", "DURABLE = True");
+    project.run(&format!("diff -u -L a/notes.py -L b/notes.py out/notes.py notes.py >fix.patch || :; {build}"), 0, &[]);
+    project.run(&confirm, 1, &["no run fails", "pass `--build`"]);
+    project.run(&format!("{confirm} --build '{build}'"), 0, &["caught again: 1 of 1"]);
+    assert!(project.read("out/notes.py").contains("DURABLE = True"));
+}
+
+#[test]
+fn failures_of_other_searches_are_kept_with_a_search_that_finds_them() {
+    for (key, option, search) in [("crash_states = 2", "", "auto"), ("", "--search requests", "requests")] {
+        let project = Project::new();
+        project.edit("notes.toml", "request =", VERIFY);
+        project.edit("notes.toml", "seeds = 1", key);
+        let found = project.run(&format!("tumult run notes.toml {option}"), 1, &[]);
+        project.run(&line(&found, " PIN").replace("pin", "new FM_001 'lost effect' --from"), 0, &[]);
+        assert!(project.read(MODE).contains(&format!("\nsearch = \"{search}\"\n")));
+    }
+}
+
+#[test]
+fn toon_file_is_kept_as_toon() {
+    let project = Project::new();
+    let text = "title: broken\nseeds: 1\nmachines[1]{name,command}:\n  idle,sleep 1000\ntest:\n  command: /bin/false\n";
+    project.write("broken.toon", text);
+    let keep = line(&project.run("tumult run broken.toon", 1, &[]), " PIN").replace("pin", "new FM_7 exit --from");
+    project.run(&keep, 0, &["fm_7_exit.toon"]);
+    project.run(&keep, 1, &["the next free ID is FM_8"]);
+}

@@ -1,0 +1,95 @@
+//! The findings on pages, in JSON and in JUnit XML.
+
+use serde_json::{Value, json};
+use tumult_runner::search::findings::Finding;
+
+use crate::{Project, SEARCH, ids, line};
+
+#[test]
+fn findings_of_shards_are_joined() {
+    let project = Project::new();
+    project.edit("notes.toml", "<i>text", "<i>made&up-4711");
+    project.edit("notes.toml", "ready.port", "env.PASSWORD = 'made&up-4711'\nready.port");
+    let shard = |n: u32| {
+        project.run(
+            &format!("TUMULT_OUT=all/{n} TUMULT_SHARD={n}/2 {SEARCH} --message-format json >json || :"),
+            0,
+            &[],
+        );
+        serde_json::from_str::<Value>(project.read("json").lines().next().unwrap()).unwrap()["findings"].take()
+    };
+    let shards = [1, 2].map(shard);
+    let (worst, page) = (&shards[0]["list"][0], project.read(shards[0]["page"].as_str().unwrap()));
+    assert_eq!([&worst["standing"], &worst["catalogue"]["id"]], ["new", "FM_101"]);
+    assert!(project.has(worst["page"].as_str().unwrap()));
+    assert!(page.contains("&lt;i&gt;****") && !page.contains("<i>") && !page.contains("up-4711"), "{page}");
+    project.run("TUMULT_OUT=all/1 tumult report", 0, &[]);
+    assert!(project.read("all/1/report.html").contains("experiment-files/notes/findings/report.html#"));
+
+    let cases = shards.iter().flat_map(|it| it["coverage"].as_array().unwrap()).filter(|it| it["part"] == "requests");
+    let sum: u64 = cases.map(|it| it["tried"].as_u64().unwrap()).sum();
+    let merged = project.run("tumult merge all --output merged", 1, &[&format!("request faults: {sum} of {sum}")]);
+    assert_eq!([ids(&merged).len(), merged.matches("tm1:").count()], [2, 2]);
+    project.run("cd merged/auto-*/findings; grep -q \"href='../2.html'\" report.html; test -f ../2.html", 0, &[]);
+    assert_eq!(counts(&project.read("merged/junit.xml")), [3, 2, 0]);
+
+    project.run(&format!("TUMULT_OUT=all/1 tumult accept {} --reason 'a <cache>'", worst["id"]), 0, &[]);
+    _ = [1, 2].map(shard);
+    project.run("tumult merge all --output merged", 1, &["1 new failure mode, 1 known"]);
+    assert_eq!(counts(&project.read("merged/junit.xml")), [3, 1, 1]);
+}
+
+fn counts(junit: &str) -> [usize; 3] {
+    let document = roxmltree::Document::parse(junit).unwrap();
+    ["testcase", "failure", "skipped"].map(|tag| document.descendants().filter(|it| it.has_tag_name(tag)).count())
+}
+
+#[test]
+fn finding_of_a_program_is_listed_once_and_accepted() {
+    let project = Project::new();
+    let file = project.read("notes.toml");
+    project.write(
+        "stack.toml",
+        &format!("title = 'stack'\n{}", &file[file.find("[[machines]]").unwrap()..file.find("[[workload]]").unwrap()]),
+    );
+    project.write("client", r"exec 3<>/dev/tcp/web/8000; cat request >&3; grep -q 200 <&3");
+    project.write("request", "PUT /note HTTP/1.1\r\nHost: web\r\nContent-Length: 2\r\n\r\nhi");
+    let search = "tumult exec --search auto --must-pass --deployment stack.toml bash client";
+    let found = project.run(search, 1, &[]);
+    assert!(project.has(line(&found, " OPEN")) && !found.contains(" KEEP") && !found.contains(" FOUND"));
+    project.run(&format!("tumult new FM_1 lost --from {}", ids(&found)[0]), 1, &["or `accept` the finding"]);
+    for id in ids(&found) {
+        project.run(&line(&found, " ACCEPT").replace(ids(&found)[0], id), 0, &[]);
+    }
+    let known = project.run(search, 0, &["no new failure mode", "against the undisturbed run"]);
+    assert_eq!(ids(&known).len(), ids(&found).len());
+}
+
+#[test]
+fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
+    let catalogue = ["job-queue", "quorum"].map(|system| {
+        std::fs::read_to_string(format!("{}/../docs/systems/{system}-failure-modes.md", env!("CARGO_MANIFEST_DIR")))
+            .unwrap()
+    });
+    for (check, part, stop, fault, expected) in [
+        ("LOST", "requests", "power-loss", "power-loss a", Some("FM_101")),
+        ("LOST", "requests", "kill", "kill a", None),
+        ("NO_RESTART", "crash-points", "kill", "power-cycle a losing {}", Some("FM_002")),
+        ("NO_RESTART", "operations", "kill", "kill a", None),
+        ("DUPLICATE", "requests", "kill", "kill a", Some("FM_001")),
+        ("DUPLICATE", "requests", "none", "pause a for 1s", Some("FM_011")),
+        ("NO_RECOVERY", "operations", "none", "surge a 10 for 1s", Some("FM_009")),
+        ("NO_RECOVERY", "operations", "kill", "kill a", None),
+    ] {
+        let finding = json!({
+            "id": "", "key": { "symptom": "", "stop": stop }, "standing": "new", "check": check, "sentence": "", "part": part,
+            "condition": "", "trigger": [format!("at 1s {fault}")], "story": [], "runs": 1, "token": "", "replay": "",
+        });
+        let precedent = serde_json::from_value::<Finding>(finding).unwrap().precedent();
+        assert_eq!(precedent.as_ref().map(|it| it.id), expected, "{check} after {fault}");
+        if let Some(it) = precedent {
+            let row = format!("| [{}](../../{}) | {} |", it.id, it.spec, it.name);
+            assert!(line(&catalogue.concat(), &row).contains(it.guard));
+        }
+    }
+}
