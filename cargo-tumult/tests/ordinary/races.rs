@@ -18,6 +18,17 @@ fn request_to_a_service_in_the_process_of_its_test_is_raced() {
 }
 
 #[test]
+fn auto_lists_the_race_of_such_a_service_until_it_is_accepted() {
+    let user = User::new("races auto");
+    let search = "cd visits && cargo tumult test --server redis --search auto racy";
+    let found = user.run(search);
+    assert_eq!(found.has(1, &["1 new failure mode"]).text.matches("WHAT LOST_UPDATE").count(), 1);
+    assert!(user.read("out/junit.xml").contains(r#"failures="1""#));
+    user.run(&format!("cd visits && {}", found.line("ACCEPT "))).has(0, &["accepted finding"]);
+    user.run(search).has(0, &["no new failure mode", "1 known"]);
+}
+
+#[test]
 fn command_races_with_a_second_instance() {
     let user = User::new("races exec");
     let exec = |first: &str| {

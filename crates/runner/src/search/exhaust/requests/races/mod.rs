@@ -79,7 +79,9 @@ impl Search {
     /// Returns the cases that `auto` takes from this search.
     pub(in crate::search::exhaust) fn race_cases(&self, runner: &Runner<'_>, survey: &Survey<'_>) -> Vec<Case> {
         let Listing { exchanges, observations, races, .. } = &survey.run.listing;
-        if races.traits.command.is_none() && exchanges.iter().all(|it| observations.clients.contains(&it.sender)) {
+        // A plain test may contain its service, whose requests then come from a client.
+        let is_plain_test = races.traits.command.is_some() || self.subject.is_ordinary() && !exchanges.is_empty();
+        if !is_plain_test && exchanges.iter().all(|it| observations.clients.contains(&it.sender)) {
             return vec![];
         }
         // The serial orders take the place of the undisturbed run.
