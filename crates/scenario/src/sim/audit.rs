@@ -134,7 +134,7 @@ impl Sim {
         if server.is_client || process.index() >= self.declared_first {
             None
         } else if is_final && !server.is_alive() {
-            Some(format!("{} has ended, and nothing restarts it", server.name))
+            Some(format!("{} has ended, and has no `restart` that brings it back", server.name))
         } else {
             self.crash_loop(process, faults).map(|(_, why)| why)
         }

@@ -31,8 +31,10 @@ impl Finding {
                 ("FM_101", "unsynced acknowledgement", "Sync before the acknowledgement")
             }
             ("NO_RESTART", Part::CrashPoints, ..) => ("FM_002", "partial write", "Checksummed, atomic log records"),
-            ("REPEATED_EFFECT" | "DUPLICATE", .., FaultKind::Pause) => ("FM_011", "zombie worker", "Fencing"),
-            ("REPEATED_EFFECT" | "DUPLICATE", Part::Requests, ..) => {
+            ("REPEATED_EFFECT" | "DUPLICATE" | "DUPLICATED", .., FaultKind::Pause) => {
+                ("FM_011", "zombie worker", "Fencing")
+            }
+            ("REPEATED_EFFECT" | "DUPLICATE" | "DUPLICATED", Part::Requests, ..) => {
                 ("FM_001", "retry duplication", "Idempotent commit")
             }
             ("NO_RECOVERY", .., FaultKind::Surge) => {

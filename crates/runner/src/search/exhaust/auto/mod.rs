@@ -181,7 +181,9 @@ impl Auto<'_> {
         } else if run.failure.is_none() {
             self.passed.push((self.runs - 1, run));
         }
-        findings.into_iter().for_each(|finding| self.findings.add(finding));
+        for finding in findings {
+            self.findings.add(finding);
+        }
     }
 
     fn has_seen(&self, finding: &Finding) -> bool {

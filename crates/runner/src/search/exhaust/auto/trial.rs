@@ -10,7 +10,7 @@ use crate::search::findings::{Finding, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::token::Token;
-use crate::secrets::masked;
+use crate::secrets::{masked, masked_failure};
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
@@ -106,7 +106,7 @@ impl Auto<'_> {
         let symptom = if is_race {
             "an unusual outcome of a race".into()
         } else {
-            subject.replace(|c: char| c.is_ascii_digit(), "")
+            masked(subject).replace(|c: char| c.is_ascii_digit(), "")
         };
         self.finding(case, run, (&symptom, is_race), text, Standing::Review)
     }
@@ -122,8 +122,8 @@ impl Auto<'_> {
     ) -> Finding {
         let (subject, plan) = (&self.search.subject, case.config.plan.as_ref().unwrap_or(&run.plan));
         let faults = || plan.iter().filter(|fault| fault.is_searched() || case.part == Part::Seeds);
-        let work = (is_ambiguous && case.is_aimed()).then(|| masked(&case.work).into());
-        let key = Key { symptom: masked(symptom).into(), work, stop: faults().map(stop_of).max().unwrap_or_default() };
+        let work = (is_ambiguous && case.is_aimed()).then(|| masked(&case.work));
+        let key = Key { symptom: symptom.into(), work, stop: faults().map(stop_of).max().unwrap_or_default() };
         let token = Token::of(&subject.id, &case.config);
         let mut lines = text.lines().map(|line| line.trim().to_owned());
         Finding {
@@ -146,6 +146,7 @@ impl Auto<'_> {
 
 /// Returns the part of a failure's text that identifies its bug.
 pub(super) fn symptom_of(failure: &Failure) -> String {
+    let failure = masked_failure(failure);
     let Some(id) = failure.invariant().filter(|id| CATCH_ALLS.contains(id)) else { return failure.symptom() };
     format!("{}:{}", failure.symptom(), failure.wording()[id.len()..].lines().next().unwrap_or_default())
 }

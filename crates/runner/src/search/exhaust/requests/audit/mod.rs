@@ -20,7 +20,7 @@ use effects::Laws;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::{Cause, Failure, intern_str};
 use tumult_scenario::audit::Flow;
-use tumult_scenario::fault::What;
+use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 
 pub(in crate::search) const NO_RESTART: &str = "NO_RESTART";
@@ -88,7 +88,7 @@ impl Auditor {
 
     /// Revises the verdict of a run that has passed its own checks despite a fault of the search.
     pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
-        let is_due = run.failure.is_none() && run.plan.iter().any(|fault| fault.is_searched());
+        let is_due = run.failure.is_none() && run.plan.iter().any(PlannedFault::is_searched);
         let Some(audit) = config.search.audit.filter(|_| is_due) else { return };
         let reference = undisturbed(config);
         let Some(usual) = self.0.get(reference.clone(), || Usual::of(&run_plainly(runner, &reference))) else {

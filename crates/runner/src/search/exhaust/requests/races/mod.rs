@@ -39,6 +39,7 @@ use lines::describe_pair;
 pub(in crate::search) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_base::{Time, counted};
+use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
 use tumult_scenario::requests::{Exchange, Listing};
@@ -78,10 +79,9 @@ impl Search {
 
     /// Returns the cases that `auto` takes from this search.
     pub(in crate::search::exhaust) fn race_cases(&self, runner: &Runner<'_>, survey: &Survey<'_>) -> Vec<Case> {
-        let Listing { exchanges, observations, races, .. } = &survey.run.listing;
-        // A plain test may contain its service, whose requests then come from a client.
-        let is_plain_test = races.traits.command.is_some() || self.subject.is_ordinary() && !exchanges.is_empty();
-        if !is_plain_test && exchanges.iter().all(|it| observations.clients.contains(&it.sender)) {
+        let Listing { exchanges, observations: Observations { flows, .. }, .. } = &survey.run.listing;
+        // Without a call, there is nothing to hold. Any other client than that of a flow may contain a service.
+        if exchanges.iter().all(|it| flows.iter().any(|flow| flow.client == it.sender)) {
             return vec![];
         }
         // The serial orders take the place of the undisturbed run.
