@@ -47,7 +47,7 @@ pub struct Record {
     /// The servers whose data can be read.
     pub readable: BTreeSet<u32>,
     /// The properties of the test.
-    pub traits: Traits,
+    pub test: TestProperties,
     /// The index of the call for which the fault of a race has waited.
     pub call: Option<usize>,
     /// The process of a second instance.
@@ -62,7 +62,7 @@ pub struct Record {
 
 /// The properties of a test that only the command sets.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct Traits {
+pub struct TestProperties {
     /// Whether it checks nothing itself, so that a run can end with its race.
     pub has_no_checks: bool,
     /// A client that can race with a second instance of itself.

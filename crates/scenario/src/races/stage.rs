@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::director::Director;
 use super::{Hold, Record, Staging, Turn};
 use crate::requests::Log;
-use crate::sim::{Extras, RunHooks};
+use crate::sim::{ExtraProcesses, RunHooks};
 use tumult_base::ProcessId;
 use tumult_runtime::runtime::{current, with};
 
@@ -20,7 +20,7 @@ pub(crate) struct Stage {
     /// A run that continues from a snapshot brings its own.
     pub(crate) staging: RefCell<Staging>,
     pub(crate) record: RefCell<Record>,
-    pub(super) extras: Extras,
+    pub(super) extras: ExtraProcesses,
     hooks: Weak<RunHooks>,
     cue: u32,
     /// Number of the exchanges that it has seen.
@@ -36,7 +36,7 @@ pub(crate) struct Stage {
 
 impl Stage {
     /// Creates the stage of the current run, before its first connection.
-    pub(crate) fn new(staging: Staging, hooks: &Rc<RunHooks>, extras: Extras) -> Rc<Self> {
+    pub(crate) fn new(staging: Staging, hooks: &Rc<RunHooks>, extras: ExtraProcesses) -> Rc<Self> {
         let entrances = staging.entrances.clone();
         let stage = Rc::new_cyclic(|this: &Weak<Self>| {
             let this = this.clone();

@@ -60,7 +60,7 @@ pub struct Listing {
     /// The result of the run's [`Inspection`], in a format of its test.
     pub inspected: Option<String>,
     /// The data after an interrupted start, or after the one that the settings name.
-    pub remains: Option<crate::sim::Remains>,
+    pub remains: Option<crate::sim::DataAfterStart>,
     /// The facts for a race search.
     pub races: crate::races::Record,
     /// The facts for `search = "auto"`.

@@ -1,4 +1,4 @@
-//! [`Extras`]: adds the processes that a search needs in the middle of a run.
+//! [`ExtraProcesses`]: adds the processes that a search needs in the middle of a run.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,13 +14,13 @@ pub(crate) type SetUp = Rc<dyn Fn(Process)>;
 
 /// The declarations from which such processes are made.
 #[derive(Clone, Default)]
-pub(crate) struct Extras {
+pub(crate) struct ExtraProcesses {
     pub(super) outputs: Rc<RefCell<Outputs>>,
     pub(crate) readers: Readers,
     pub(super) set_ups: Vec<(Process, SetUp)>,
 }
 
-impl Extras {
+impl ExtraProcesses {
     /// Starts a further process.
     pub(crate) fn start(&self, name: &str, factory: Factory) -> Process {
         let mut names = std::iter::once(name.to_owned()).chain((2..u32::MAX).map(|n| format!("{name}-{n}")));

@@ -10,7 +10,7 @@ use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
 use crate::process::{ProcessFunction, error_of};
-use crate::races::Traits;
+use crate::races::TestProperties;
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
@@ -71,7 +71,7 @@ pub trait SimInternals {
     fn inspect_with(&mut self, inspector: Inspector);
 
     /// Returns the properties of the test that a race search needs.
-    fn race_traits(&mut self) -> &mut Traits;
+    fn test_properties(&mut self) -> &mut TestProperties;
 
     /// Returns the audit that the search asks for.
     fn audit(&self) -> Option<Audit>;
@@ -191,8 +191,8 @@ impl SimInternals for Sim {
         self.inspector = Some(inspector);
     }
 
-    fn race_traits(&mut self) -> &mut Traits {
-        &mut self.race_traits
+    fn test_properties(&mut self) -> &mut TestProperties {
+        &mut self.test_properties
     }
 
     fn audit(&self) -> Option<Audit> {

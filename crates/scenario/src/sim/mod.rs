@@ -79,7 +79,7 @@ pub use audit::AuditState;
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
-pub(crate) use extras::Extras;
+pub(crate) use extras::ExtraProcesses;
 pub use faults::{DRAWN, PlannedFaultInternals, since_start_up};
 pub use hints::RunHints;
 pub use histories::HistoryFile;
@@ -98,7 +98,7 @@ pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
 pub use snapshots::{HAS_SNAPSHOTS, Resume, SelectTest};
 pub use startup::crashes::START_UP_CYCLE;
-pub use startup::remains::{Remains, StartKind};
+pub use startup::remains::{DataAfterStart, StartKind};
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use triggers::FaultLimits;
@@ -135,9 +135,9 @@ pub struct Sim {
     run: Rc<Run>,
     hooks: Rc<RunHooks>,
     config: SimConfig,
-    extras: Extras,
+    extras: ExtraProcesses,
     audit: AuditState,
-    race_traits: crate::races::Traits,
+    test_properties: crate::races::TestProperties,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
     slow_threads: slow_threads::SlowThreads,
@@ -219,9 +219,9 @@ impl Sim {
             run,
             hooks,
             config,
-            extras: Extras::default(),
+            extras: ExtraProcesses::default(),
             audit: AuditState::default(),
-            race_traits: crate::races::Traits::default(),
+            test_properties: crate::races::TestProperties::default(),
             observed: vec![],
             faults: faults::Faults::default(),
             slow_threads: slow_threads::SlowThreads::Off,

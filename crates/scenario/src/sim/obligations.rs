@@ -61,7 +61,7 @@ impl Sim {
             config: _,
             extras: _,
             audit: _,
-            race_traits: _,
+            test_properties: _,
             observed: _,
             zones: _,
             snapshots: _,

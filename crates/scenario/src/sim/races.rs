@@ -45,7 +45,7 @@ impl Sim {
         let record = self.hooks.stage.get().map(|stage| stage.record.take()).unwrap_or_default();
         let syncs = self.run.world.borrow_mut().disks.syncs.take().filter(|_| record.course.is_none());
         let readable = self.extras.readers.servers().collect();
-        Record { syncs: syncs.unwrap_or_default(), readable, traits: self.race_traits, ..record }
+        Record { syncs: syncs.unwrap_or_default(), readable, test: self.test_properties, ..record }
     }
 
     /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.

@@ -33,7 +33,7 @@ pub(super) struct Startup {
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
     pub(super) interruptions: interruptions::Interruptions,
-    pub(super) remains: Option<remains::Remains>,
+    pub(super) remains: Option<remains::DataAfterStart>,
     /// The processes that are ready once they listen on a port.
     pub(super) listeners: Vec<Process>,
 }

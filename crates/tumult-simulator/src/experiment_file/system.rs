@@ -22,7 +22,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         Some(Realism::Adversarial) => tumult_sim::Realism::Adversarial,
     });
     sim.crash_first_start(definition.crash_first_start.unwrap_or(true));
-    sim.race_traits().has_no_checks = !definition.has_checks();
+    sim.test_properties().has_no_checks = !definition.has_checks();
     surprises::allow(sim, definition);
     sim.inner().executables.borrow_mut().inputs.push(file.into());
     let mut all = vec![];

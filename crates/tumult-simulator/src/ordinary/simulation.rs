@@ -115,7 +115,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &'static Machine) -> Proce
     machine.servers.iter().for_each(|servers| servers.declare_checks_and_faults(sim));
     set_up(sim, process, request, &machine.ordinary);
     sim.apply_variations(process);
-    sim.race_traits().command = (!request.is_test).then_some(process.0);
+    sim.test_properties().command = (!request.is_test).then_some(process.0);
     plain_test::note_runner(sim, &request.program, &request.arguments);
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {

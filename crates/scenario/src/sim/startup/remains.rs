@@ -19,7 +19,7 @@ pub enum StartKind {
 
 /// The data after a start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Remains {
+pub struct DataAfterStart {
     /// The kind of that start.
     pub kind: StartKind,
     /// The time at which the data was read.
@@ -41,7 +41,7 @@ impl Sim {
         if dumps.is_empty() {
             self.run.with_ledger(|ledger| ledger.meet(Obligation::Omissions, "the data after an interrupted start", 1));
         }
-        self.startup.remains = (!dumps.is_empty()).then(|| Remains { kind, at: self.now(), dumps });
+        self.startup.remains = (!dumps.is_empty()).then(|| DataAfterStart { kind, at: self.now(), dumps });
         if is_reference {
             self.run.fail(Cause::Undecided { what: "the run has ended with its start".into() }, None);
         }

@@ -89,7 +89,7 @@ fn with_small_step(fault: &PlannedFault) -> Option<(Duration, What, Option<Durat
 /// Returns the runs that the test would make without a search. Each has its own workload, so only declared checks apply.
 pub(super) fn seeds(survey: &Survey<'_>, runner: &Runner<'_>) -> Vec<Case> {
     let subject = &survey.search.subject;
-    if subject.is_ordinary() || survey.run.listing.races.traits.has_no_checks || !survey.focus.is_whole() {
+    if subject.is_ordinary() || survey.run.listing.races.test.has_no_checks || !survey.focus.is_whole() {
         return vec![];
     }
     let case = |number: u64| {

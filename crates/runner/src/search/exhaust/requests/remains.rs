@@ -13,7 +13,7 @@ use tumult_base::judge::Obligation;
 use tumult_base::{Seed, fixed_words};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{ConditionInternals as _, Plan, PlannedFault, What, When};
-use tumult_scenario::sim::{Remains, RunOutcome, SimConfig, StartKind};
+use tumult_scenario::sim::{DataAfterStart, RunOutcome, SimConfig, StartKind};
 
 /// The ID and the title of the check.
 pub(in crate::search) const HALF_STARTED: (&str, &str) =
@@ -130,7 +130,7 @@ impl Restarts {
 }
 
 impl Contents {
-    fn of(remains: &Remains) -> Self {
+    fn of(remains: &DataAfterStart) -> Self {
         let mut contents = Self::default();
         for data in remains.dumps.values().flatten() {
             // Several databases can have the same object.

@@ -74,7 +74,7 @@ impl Auditor {
                     || format!("`{}` of `{name}` fails without any fault of the search: {}", step.words, reply.text);
                 ledger.miss(Obligation::Search, name, &why);
             } else if let Some(write) = flow.steps.iter().find(|step| !step.is_read)
-                && run.listing.races.traits.has_no_checks
+                && run.listing.races.test.has_no_checks
                 && !readings::shows_writes(flow)
                 && !usual.laws.cover(flow)
             {

@@ -33,7 +33,7 @@ impl Workload<'_> {
             is_in_startup: self.run.listing.startup.contains(&self.exchange(held.start).position),
             parties: [self.party(held), party],
             order: Order::Overlap(call, hold),
-            is_observed: record.traits.has_no_checks,
+            is_observed: record.test.has_no_checks,
             settle: if is_start { Duration::ZERO } else { self.time_to_settle(&footprint) },
             probes: if is_start { vec![] } else { self.probes(held, &footprint) },
         })

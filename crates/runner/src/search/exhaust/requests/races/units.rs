@@ -73,7 +73,7 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let mut units = requests(run);
     let claimed: BTreeSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
     // A command that sends requests is a workload, and not a piece of work.
-    let command = record.traits.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
+    let command = record.test.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
     let mut latest = BTreeMap::<u32, usize>::new();
     for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
         let is_start = Some(call.sender) == command || is_starting(run, call);
