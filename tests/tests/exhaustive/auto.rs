@@ -20,6 +20,8 @@ enum Shop {
     Honest,
     /// It ignores that failure.
     Careless,
+    /// It ignores only a broken connection.
+    Deaf,
     /// It never sends another mail after that failure.
     Wedged,
     /// It repeats the mail from its memory, after a long backoff.
@@ -51,6 +53,10 @@ async fn web(shop: Shop) {
                 }
             });
             return reply(true);
+        }
+        if shop == Shop::Deaf {
+            let answer = ask("mailer:1", &format!("POST {path} HTTP/1.1\r\n\r\n")).await;
+            return reply(!answer.is_ok_and(|it| it.contains(" 503 ")));
         }
         let is_sent = !is_wedged.get() && post("mailer", &path).await;
         is_wedged.set(!is_sent && shop == Shop::Wedged);
@@ -109,6 +115,16 @@ fn lost_call_is_one_finding_that_replays() {
     let replay =
         |shop| Search::new("shop").replay(found.token().unwrap()).unwrap().run(move |sim: &mut Sim| run(sim, shop));
     assert_eq!([replay(Shop::Careless).failure(), replay(Shop::Honest).failure()], [found.failure(), None]);
+}
+
+#[test]
+fn call_that_never_arrives_is_lost() {
+    let found = Search::new("shop").auto().run(|sim: &mut Sim| {
+        sim.focus("POST /mails/8");
+        sim.budget(Budget::new().max_dead(0));
+        run(sim, Shop::Deaf);
+    });
+    assert_finds(&found, &["LOST_EFFECT", "IF      the connection breaks before"]);
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn unsynced_write_is_lost_unless_the_file_rules_out_a_power_loss() {
     ran.assert_finding("LOST_EFFECT", "power-");
     let token = findings(&ran)["list"][0]["token"].take();
     let replay = |options| run("auto-replay.toml", notes(options), &[("TUMULT_REPLAY", token.as_str().unwrap())]);
-    replay("unsynced").assert_finding("LOST_EFFECT", "does not show an acknowledged write");
+    replay("unsynced").assert_finding("LOST_EFFECT", "does not reflect an acknowledged write");
     assert_clean(&search(&format!("random_faults.kinds = ['kill']\n{}", notes("unsynced")), &[]));
 }
 

@@ -216,9 +216,9 @@ impl Auto<'_> {
             return Found { failed: failed.or(found.failed), ..found };
         }
         for finding in self.findings.with(&Standing::Review) {
-            found
-                .ledger
-                .miss(Obligation::Outcome, &finding.id, &|| format!("review {}: {}", finding.id, finding.sentence));
+            found.ledger.miss(Obligation::Outcome, &finding.id, &|| {
+                format!("review or accept finding {}: {}", finding.id, finding.sentence)
+            });
         }
         let page = self.findings.publish(search);
         match failed {

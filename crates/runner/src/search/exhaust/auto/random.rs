@@ -1,5 +1,6 @@
 //! The cases of `auto` whose faults have times: long outages, random plans, and the test's own seeds.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::case::ANY_WORK;
@@ -8,7 +9,9 @@ use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
 use crate::search::seeds::{Cases, seed_of};
 use tumult_base::{Key, Time};
+use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{FaultKind, PlannedFault, Profile, What, When};
+use tumult_scenario::requests::Listing;
 
 /// A long outage exceeds a timeout or a lease of one minute.
 const OUTAGE: Duration = Duration::from_secs(65);
@@ -41,15 +44,22 @@ fn case(survey: &Survey<'_>, part: Part, condition: String, faults: Vec<(Duratio
     Case::new(part, ANY_WORK.into(), condition, config)
 }
 
-/// Keeps each machine down for a long time, which prolongs DURING. Other machines must be there to notice that.
+/// Keeps each machine that works with another one down for a long time, which prolongs DURING. One that must not be killed
+/// is only unreachable.
 pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
-    let listing = &survey.run.listing;
-    let has_peers = listing.exchanges.iter().any(|it| !listing.observations.clients.contains(&it.sender));
-    let outage = |name: String| {
-        let condition = format!("{name} is down for {} s", OUTAGE.as_secs());
-        case(survey, Part::Operations, condition, vec![(survey.duration() / 4, What::Kill(name), Some(OUTAGE))])
+    let Listing { exchanges, observations: Observations { clients, down, .. }, .. } = &survey.run.listing;
+    let calls = exchanges.iter().filter(|it| !clients.contains(&it.sender) && survey.focus.is_whole());
+    let mut machines: BTreeSet<u32> = calls.flat_map(|it| [it.sender, it.receiver]).collect();
+    machines.retain(|it| !clients.contains(it) && !down.contains_key(it) && survey.oracle.covers(survey.run, *it));
+    let outage = |machine: u32| {
+        let can_kill = survey.can_stop(machine) && survey.tolerance().is_none_or(|it| it.stop >= Stop::Kill);
+        let name = survey.name(machine);
+        let condition =
+            format!("{name} is {} for {} s", if can_kill { "down" } else { "unreachable" }, OUTAGE.as_secs());
+        let what = if can_kill { What::Kill(name) } else { What::Isolate(name) };
+        case(survey, Part::Operations, condition, vec![(survey.duration() / 4, what, Some(OUTAGE))])
     };
-    machines(survey).into_iter().filter(|_| has_peers).map(outage).collect()
+    machines.into_iter().map(outage).collect()
 }
 
 /// Draws sequences of faults, one at a time.

@@ -73,7 +73,7 @@ impl Oracle {
     }
 
     /// Returns whether a process belongs to the system under test.
-    pub(super) fn covers(self, run: &RunOutcome, process: u32) -> bool {
+    pub(in crate::search::exhaust) fn covers(self, run: &RunOutcome, process: u32) -> bool {
         self != Self::File || run.executables.launched.contains(&process)
     }
 

@@ -95,7 +95,9 @@ impl Places {
             let (place, it) = self.steps(*trial)[0];
             let work = survey.work_of(place.process, place.request_at);
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
-            Case::new(part, work, format!("{} {}", it.words, place.words), config)
+            let machine = it.fault.what.processes()[0];
+            let words = it.words.replace("the sender", machine).replace("the receiver", machine);
+            Case::new(part, work, format!("{words} {}", place.words), config)
         };
         self.trials.iter().map(case).collect()
     }

@@ -11,6 +11,7 @@ use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
 use tumult_base::message::{Meaning, Verb};
 use tumult_base::{Time, counted};
 use tumult_scenario::audit::{Answer, Flow};
+use tumult_scenario::fault::{ConditionInternals as _, Outcome, What, When};
 use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
 use tumult_scenario::sim::RunOutcome;
 
@@ -103,16 +104,23 @@ impl Laws {
         self.0.iter().filter_map(|(effect, law)| Some((effect, law.as_ref()?)))
     }
 
-    /// Returns whether some step of a flow has an effect.
-    pub(super) fn cover(&self, flow: &Flow) -> bool {
-        self.all()
-            .flat_map(|(_, law)| &law.explanations)
-            .any(|it| flow.steps.iter().any(|step| it.contains_key(&step.words)))
+    /// Returns whether the requests with these words have an effect.
+    pub(super) fn cover(&self, request: &str) -> bool {
+        self.all().flat_map(|(_, law)| &law.explanations).any(|shares| shares.contains_key(request))
     }
 
-    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> Vec<Anomaly> {
+    /// Returns the messages whose number follows no law, such as batches.
+    pub(super) fn uncounted(&self) -> impl Iterator<Item = &str> {
+        self.0
+            .iter()
+            .filter(|(effect, law)| effect.class == Class::Message && law.is_none())
+            .map(|(effect, _)| &*effect.words)
+    }
+
+    /// Returns the anomalies of a run, and whether it has a new kind of effect. That may be a compensation, or a fallback
+    /// such as a dead letter.
+    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> (Vec<Anomaly>, bool) {
         let (mut tallies, demand) = (tallies(run, start_of(flows)), demand(flows));
-        // A new kind of effect may be a compensation, or a fallback such as a dead letter.
         let has_detour = tallies.iter().any(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
         let mut anomalies = vec![];
         for (effect, law) in self.all() {
@@ -126,7 +134,10 @@ impl Laws {
             let failed = demand.iter().filter(|(_, it)| it.sent > it.succeeded);
             anomalies.extend(failed.filter_map(|(request, _)| self.partial(request, &tallies)));
         }
-        anomalies.into_iter().map(|it| Anomaly { is_reliable: it.is_reliable && !has_detour, ..it }).collect()
+        (
+            anomalies.into_iter().map(|it| Anomaly { is_reliable: it.is_reliable && !has_detour, ..it }).collect(),
+            has_detour,
+        )
     }
 
     /// Finds two effects that only this `request` has, of which one has occurred for more requests than the other.
@@ -251,7 +262,14 @@ fn start_of(flows: &[Flow]) -> Time {
 /// Counts the effects that the services have had since `start`.
 fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> {
     let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
-    let counts = |it: &&Exchange| it.sent >= start && !clients.contains(&it.sender);
+    let cut = run
+        .listing
+        .disturbed
+        .filter(|_| run.listing.fault.as_ref().is_some_and(cuts_request))
+        .map(|it| all[it].position);
+    let counts = |it: &&Exchange| {
+        it.sent >= start && !clients.contains(&it.sender) && (it.reply.is_some() || Some(it.position) != cut)
+    };
     let mut tallies = BTreeMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
         let Some(words) = name_of(call).filter(|it| !is_read(it)) else {
@@ -281,6 +299,11 @@ fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> {
         }
     }
     tallies
+}
+
+/// Returns whether a fault has kept its request from arriving.
+fn cuts_request(Outcome { fault, .. }: &Outcome) -> bool {
+    matches!((&fault.what, &fault.when), (What::Disconnect(_), When::On(on)) if on.pattern().is_some_and(|it| it.reply.is_none()))
 }
 
 /// Returns whether the last call of a transaction, which has no reply, can have committed it.

@@ -19,7 +19,7 @@ use crate::search::runner::Runner;
 use effects::Laws;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::{Cause, Failure, intern_str};
-use tumult_scenario::audit::Flow;
+use tumult_scenario::audit::{Flow, Step};
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 
@@ -56,6 +56,22 @@ impl Usual {
         let (flows, ended) = (flows::of(run), run.listing.observations.down.keys().copied().collect());
         run.failure.is_none().then(|| Self { laws: Laws::of(run, &flows), flows, ended }.into())
     }
+
+    /// Records the writes of a flow whose loss no check would notice. It is a warning if these are all of them.
+    fn record_unseen_writes(&self, flow: &Flow, ledger: &mut Ledger) {
+        const FIX: &str = "add a step that reads its data back, with `only_reads = true` unless it is a `GET`";
+        let writes = flow.steps.iter().enumerate().filter(|(_, step)| !step.is_read);
+        let (seen, unseen): (Vec<_>, Vec<_>) =
+            writes.partition(|(index, step)| readings::shows_effect(flow, *index) || self.laws.cover(&step.words));
+        for (_, Step { words, .. }) in unseen {
+            if seen.is_empty() {
+                return ledger.miss(Obligation::Comparison, words, &|| {
+                    format!("nothing shows whether `{words}` takes effect; {FIX}")
+                });
+            }
+            ledger.meet(Obligation::Omissions, &format!("the effect of `{words}`"), 1);
+        }
+    }
 }
 
 /// The undisturbed runs of one search.
@@ -66,22 +82,17 @@ impl Auditor {
     /// Keeps the undisturbed run of a search, and records the checks for which it gives no basis.
     pub(in crate::search::exhaust) fn remember(&self, config: &SimConfig, run: &RunOutcome, ledger: &mut Ledger) {
         let Some(usual) = self.0.get(undisturbed(config), || Usual::of(run)) else { return };
-        let recorded = &run.listing.observations.flows;
-        for flow in recorded {
+        for message in usual.laws.uncounted() {
+            ledger.meet(Obligation::Omissions, &format!("the loss of a `{message}`"), 1);
+        }
+        for flow in &run.listing.observations.flows {
             let name = &run.process_names[flow.client as usize];
             if let Some((step, reply)) = recovery::latest_failure(flow) {
                 let why =
                     || format!("`{}` of `{name}` fails without any fault of the search: {}", step.words, reply.text);
                 ledger.miss(Obligation::Search, name, &why);
-            } else if let Some(write) = flow.steps.iter().find(|step| !step.is_read)
-                && run.listing.races.test.has_no_checks
-                && !readings::shows_writes(flow)
-                && !usual.laws.cover(flow)
-            {
-                let fix = "add a step that reads its data back, with `only_reads = true` unless it is a `GET`";
-                ledger.miss(Obligation::Comparison, name, &|| {
-                    format!("nothing shows whether `{}` takes effect; {fix}", write.words)
-                });
+            } else if run.listing.races.test.has_no_checks {
+                usual.record_unseen_writes(flow, ledger);
             }
         }
     }
@@ -102,7 +113,11 @@ impl Auditor {
             anomalies.extend(recovery::of_flow(flow, other, run.listing.observations.calm_since, audit));
             anomalies.extend(readings::compare(flow, other, has_clock_fault));
         }
-        anomalies.extend(usual.laws.check(run, &flows));
+        let (of_effects, may_have_compensated) = usual.laws.check(run, &flows);
+        for partial in anomalies.iter_mut().filter(|it| it.id == PARTIAL_EFFECT) {
+            partial.is_reliable &= !may_have_compensated;
+        }
+        anomalies.extend(of_effects);
         // The others mostly follow from the gravest one.
         anomalies.sort_by_key(|it| (!it.is_reliable, CHECKS.iter().position(|id| *id == it.id)));
         for Anomaly { id, title, what, is_reliable } in anomalies {

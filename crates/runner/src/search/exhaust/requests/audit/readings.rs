@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::recovery::latest_failure;
 use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT};
+use tumult_base::counted;
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, Readings, Retry};
 
 /// The replies that an undisturbed flow gives after each number of steps.
@@ -54,7 +55,15 @@ impl<'a> Stages<'a> {
             format!("a reply without `{}`: ", missing.join("`, `"))
         };
         let read = &self.usual.steps[step].words;
-        Some((step, format!("`{read}` gets {lack}{}\nwithout the fault, it gets {}", ours.text, theirs.text)))
+        Some((
+            step,
+            format!(
+                "`{read}` gets {lack}{}\nan undisturbed pass that ends after {} gets {}",
+                ours.text,
+                counted(steps, "step"),
+                theirs.text
+            ),
+        ))
     }
 
     /// Returns the last write among the first `steps`.
@@ -77,7 +86,7 @@ impl<'a> Stages<'a> {
         let write = self.last_write(done);
         let history =
             write.map(|it| format!("`{}` succeeded at {}, but ", self.usual.steps[it].words, pass.sent[it].end));
-        let fate = if pass.readings[&read].answer.is_error() { "cannot read" } else { "does not show" };
+        let fate = if pass.readings[&read].answer.is_error() { "cannot read" } else { "does not reflect" };
         Some(Anomaly {
             id: LOST_EFFECT,
             title: format!("`{}` {fate} an acknowledged write", self.usual.steps[read].words),
@@ -107,16 +116,18 @@ impl<'a> Stages<'a> {
     }
 }
 
-/// Returns whether some read of an undisturbed flow depends on its writes.
-pub(super) fn shows_writes(usual: &Flow) -> bool {
+/// Returns whether some read of an undisturbed flow changes with this `step`, or becomes possible by it.
+pub(super) fn shows_effect(usual: &Flow, step: usize) -> bool {
     let stages = Stages::of(usual, 0);
-    stages.stable.iter().any(|step| usual.steps[*step].is_specific)
-        || stages.after(usual.steps.len()).is_some_and(|last| stages.difference(last, 0).is_some())
+    stages.after(step).zip(stages.after(step + 1)).is_some_and(|(before, after)| {
+        stages.difference(after, step).is_some()
+            || stages.stable.iter().any(|it| after.contains_key(it) && !before.contains_key(it))
+    })
 }
 
 /// Finds the passes whose data is not that after their acknowledged steps, with or without the whole of a failed one.
 pub(super) fn compare(flow: &Flow, usual: &Flow, has_clock_fault: bool) -> Vec<Anomaly> {
-    if latest_failure(flow).is_some_and(|(_, reply)| reply.answer.is_error()) {
+    if latest_failure(usual).is_some() || latest_failure(flow).is_some_and(|(_, reply)| reply.answer.is_error()) {
         return vec![];
     }
     let stages = Stages::of(usual, flow.passes.iter().filter(|pass| pass.acknowledged() > 0).count());
