@@ -16,9 +16,20 @@ pub(crate) fn both<T: Clone + Debug + PartialEq + Send + 'static>(body: fn() -> 
     crate::executable::agrees(on_a_thread, || {
         let (hosted, hash) = alone(7, body);
         assert_eq!(alone(7, body), (hosted.clone(), hash), "the same seed gives the same run");
-        assert_eq!(hosted, on_a_thread(), "the simulation differs from the real system");
+        assert_eq!(hosted, with_own_descriptors(body), "the simulation differs from the real system");
         hosted
     })
+}
+
+/// Runs `body` on a real thread with a descriptor table of its own. Otherwise, a program that another test starts meanwhile would
+/// keep its pipes and sockets open.
+fn with_own_descriptors<T: Send + 'static>(body: fn() -> T) -> T {
+    let thread = std::thread::spawn(move || {
+        // SAFETY: the other threads keep their descriptors, and this one has none yet. Before Linux 5.9, the call does nothing.
+        unsafe { libc::syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_UNSHARE) };
+        body()
+    });
+    thread.join().unwrap()
 }
 
 /// Returns the result of a call, or its `errno`.
