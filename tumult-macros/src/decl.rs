@@ -162,7 +162,7 @@ mod tests {
         assert_eq!(
             said(parse_quote!("swarm")),
             [
-                "unknown search `swarm`: write \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""
+                "unknown search `swarm`: write \"auto\", \"seeds\", \"rates\", \"guided\", \"portfolio\", \"requests\" or \"races\""
             ]
         );
     }

@@ -49,7 +49,10 @@ pub(super) fn is_read(request: &Request) -> bool {
 /// Returns the fixed words in the data that a flow writes.
 pub(super) fn written_words(client: &Client) -> BTreeSet<&str> {
     let texts = client.request.0.iter().filter(|step| !is_read(step)).flat_map(Request::texts);
-    texts.filter(|(key, _)| ["send", "sql", "redis", "command"].contains(key)).flat_map(|(_, text)| words(text)).collect()
+    texts
+        .filter(|(key, _)| ["send", "sql", "redis", "command"].contains(key))
+        .flat_map(|(_, text)| words(text))
+        .collect()
 }
 
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
