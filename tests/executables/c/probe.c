@@ -201,6 +201,25 @@ static void loops(void) {
     puts("waited");
 }
 
+// Polls the flag for at most 2^28 cycles, as OpenBLAS polls for work. Returns the cycles, and counts the rounds in `total`.
+static unsigned poll_flag(void) {
+    unsigned start = __builtin_ia32_rdtsc();
+    __asm__ volatile("1: incq %0; mov %1, %%eax; test %%eax, %%eax; jnz 2f; rdtsc; sub %2, %%eax; cmp $1 << 28, %%eax; jb 1b; 2:"
+                     : "+m"(total) : "m"(handled), "c"(start) : "rax", "rdx", "cc");
+    return (unsigned)__builtin_ia32_rdtsc() - start;
+}
+
+static void counter(void) {
+    pthread_t other;
+    unsigned long long start = __builtin_ia32_rdtsc();
+    for (volatile int n = 0; n < 8000; n++) __asm__ volatile("xor %%eax, %%eax; rdtsc" ::: "rax", "rdx", "cc");
+    printf("%llu\n", __builtin_ia32_rdtsc() - start);
+    printf("%u\n", poll_flag());
+    printf("%ld\n", total);
+    assert(pthread_create(&other, NULL, set_flag, NULL) == 0);
+    printf("%u\n", poll_flag());
+}
+
 int main(int count, char **arguments) {
     const char *what = arguments[1];
     pthread_t other;
@@ -226,6 +245,8 @@ int main(int count, char **arguments) {
         for (volatile unsigned long n = 0;; n++) {}
     } else if (!strcmp(what, "loops")) {
         loops();
+    } else if (!strcmp(what, "counter")) {
+        counter();
     } else if (!strcmp(what, "wait")) {
         while (!handled) {}
     } else if (!strcmp(what, "kill")) {

@@ -16,7 +16,7 @@
 //! - `computation`: the limit for a thread that makes no call; `overdue`: the end of a run at its limit of real time
 //! - `scans`: the results of searches in real files
 //! - `frames`: the stack frames of signal handlers
-//! - `cpuid`: the fixed processor; `entropy`: its random numbers
+//! - `cpuid`: the fixed processor; `entropy`: its random numbers; `counter`: its time-stamp counter
 //! - `libraries`: the real files that the dynamic linker needs
 //! - `marks`: the marks of `tumult-marks` inside an executable
 //! - `atomics`: breakpoints at atomic operations; `instrumentation`: the hooks of an instrumented build
@@ -30,6 +30,7 @@ pub(crate) mod children;
 pub(crate) mod computation;
 pub(crate) mod confinement;
 pub(crate) mod core_file;
+pub(crate) mod counter;
 pub(crate) mod cpuid;
 pub(crate) mod elf;
 pub(crate) mod emulators;

@@ -28,7 +28,7 @@ const CHECK_INTERVAL_MAX: usize = 64;
 const RESUME_FLAG: u64 = 1 << 16;
 
 /// The general registers.
-type State = [u64; 18];
+pub(crate) type State = [u64; 18];
 
 /// The wait of a spinning thread.
 #[derive(Default)]
@@ -69,23 +69,19 @@ impl Thread {
             return Ok(false);
         }
         let tracee = &self.process.image().tracee;
-        let contents = |page: usize| {
-            let mut bytes = vec![0; PAGE];
-            tracee.read(page, &mut bytes).ok().map(|()| bytes)
-        };
         let (extended, mut pages) = (tracee.extended(&self.context)?.clone(), BTreeMap::new());
         let mut keep_pages = || {
             let code = tracee.code_at(self.context.registers.get().rip as usize);
             let Some(addresses) = self.addresses_of(&code) else { return false };
             // No access is longer than a page.
             for page in addresses.into_iter().flat_map(|at| [0, PAGE].map(|more| (at - at % PAGE).wrapping_add(more))) {
-                pages.entry(page).or_insert_with(|| contents(page));
+                pages.entry(page).or_insert_with(|| self.contents_of(page));
             }
             true
         };
         let Some(round) = self.step_round(len_max, &mut keep_pages)? else { return Ok(false) };
         if *tracee.extended(&self.context)? != extended
-            || pages.into_iter().any(|(page, before)| contents(page) != before)
+            || pages.into_iter().any(|(page, before)| self.contents_of(page) != before)
         {
             return Ok(false);
         }
@@ -132,10 +128,16 @@ impl Thread {
         }
     }
 
-    fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         let mut registers = self.context.registers.get();
         registers.eflags &= !RESUME_FLAG;
         saved(&mut registers).map(|register| *register)
+    }
+
+    /// Returns the bytes of the page at an address, unless it is unreadable.
+    pub(crate) fn contents_of(&self, page: usize) -> Option<Vec<u8>> {
+        let mut bytes = vec![0; PAGE];
+        self.process.image().tracee.read(page, &mut bytes).ok().map(|()| bytes)
     }
 
     /// Returns the addresses at which the next instruction may write, or `None` if they are unknown. It begins `code`.

@@ -113,7 +113,7 @@ impl Thread {
                 Stop::Fault { signal: libc::SIGTRAP, code: libc::SI_KERNEL, .. } if self.is_after_breakpoint() => {
                     self.pass_breakpoint()?;
                 }
-                Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
+                Stop::Fault { signal, code, address } => self.on_fault(signal, code, address, work),
                 Stop::Tick => {
                     work.wait(self);
                     self.start_handlers(None);
@@ -145,38 +145,20 @@ impl Thread {
         }
     }
 
-    fn on_fault(&self, signal: c_int, code: c_int, address: usize) {
+    fn on_fault(&self, signal: c_int, code: c_int, address: usize, work: &mut Computation) {
         if signal == libc::SIGSYS {
             self.proxy.refuse("a system call of the 32-bit interface");
         }
         let is_emulated = match (signal, code) {
-            (libc::SIGSEGV, libc::SI_KERNEL) => self.emulate_counter_read() || self.emulate_cpuid(),
+            (libc::SIGSEGV, libc::SI_KERNEL) => {
+                self.emulate_counter_read(&mut work.counter_reads) || self.emulate_cpuid()
+            }
             (libc::SIGILL, _) => self.emulate_random(),
             _ => false,
         };
         if !is_emulated && let Some(caught) = self.proxy.catch_fault(signal, || format!("at {}", self.place())) {
             self.enter_handler(&caught, Origin::Fault { code, address });
         }
-    }
-
-    /// Executes the next instruction if it is `rdtsc` or `rdtscp`, and returns whether it is.
-    fn emulate_counter_read(&self) -> bool {
-        let rip = self.context.registers.get().rip as usize;
-        let is_next = |code: &&[u8]| {
-            let mut found = [0; 3];
-            self.process.image().tracee.read(rip, &mut found[..code.len()]).is_ok() && found.starts_with(code)
-        };
-        let (rdtsc, rdtscp): (&[u8], &[u8]) = (&[0x0f, 0x31], &[0x0f, 0x01, 0xf9]);
-        let Some(code) = [rdtsc, rdtscp].into_iter().find(is_next) else { return false };
-        let count = self.proxy.read_counter();
-        self.update(|registers| {
-            (registers.rax, registers.rdx) = (count & 0xffff_ffff, count >> 32);
-            if code == rdtscp {
-                registers.rcx = 0;
-            }
-            registers.rip += code.len() as u64;
-        });
-        true
     }
 
     /// Executes the next instruction if it is `cpuid`, which faults only if it is fixed, and returns whether it is.

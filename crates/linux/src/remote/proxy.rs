@@ -127,11 +127,20 @@ impl Proxy {
     /// Suspends a thread that has waited for `waited_us` in a loop that cannot end by itself, until another thread has worked
     /// or a signal is caught. Returns the new duration of the wait.
     pub fn spin(&self, waited_us: u64) -> u64 {
+        self.spin_until(waited_us, || signals::has_caught(self.0))
+    }
+
+    /// Suspends it only once, because time can end its loop too.
+    pub fn spin_once(&self, waited_us: u64) -> u64 {
+        self.spin_until(waited_us, || true)
+    }
+
+    fn spin_until(&self, waited_us: u64, is_due: impl Fn() -> bool) -> u64 {
         if waited_us == 0 {
             // Another spinning thread may wait for what this one did before its loop.
             self.0.count_turn();
         }
-        busy::spin(self.0, waited_us, || signals::has_caught(self.0))
+        busy::spin(self.0, waited_us, is_due)
     }
 
     /// Starts the proxy of a new thread, which ends when `body` returns. Returns the ID of the thread.

@@ -68,3 +68,19 @@ fn loop_that_waits_without_calls_lets_other_threads_run_at_the_same_place_each_t
     assert_eq!([run(), run()], [first.clone(), first]);
     assert_contains(&failure(c_probe("wait")), &["time limit", "a spinning thread"]);
 }
+
+#[test]
+fn loop_that_only_waits_for_the_counter_needs_few_reads_and_lets_other_threads_run() {
+    let run = || {
+        let mut sim = recorded(1);
+        sim.client("client", c_probe("counter"));
+        (sim.run().trace(), output_of(&mut sim))
+    };
+    let first = run();
+    let numbers: Vec<u64> = first.1.iter().map(|line| line.parse().unwrap()).collect();
+    let [work_ns, timeout_ns, rounds, flag_ns] = numbers[..] else { panic!("{numbers:?}") };
+    assert!(work_ns < 10_000_000, "each of 8,000 reads in a loop that works takes about 1 µs: {work_ns}");
+    assert!((1 << 28..=(1 << 28) * 9 / 8).contains(&timeout_ns) && rounds < 10_000, "{numbers:?}");
+    assert!((1_000_000..2_000_000).contains(&flag_ns), "the other thread sleeps for 1 ms: {flag_ns}");
+    assert_eq!(run(), first);
+}
