@@ -65,6 +65,24 @@ fn finding_of_a_program_is_listed_once_and_accepted() {
     assert_eq!(ids(&known).len(), ids(&found).len());
 }
 
+fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
+    let finding = json!({
+        "id": "", "key": { "symptom": "", "stop": stop }, "standing": "new", "check": check, "sentence": "", "part": part,
+        "condition": "", "trigger": [format!("at 1s {fault}")], "story": [], "runs": 1, "token": "", "replay": "",
+    });
+    serde_json::from_value(finding).unwrap()
+}
+
+#[test]
+fn list_says_how_much_of_a_story_it_leaves_out() {
+    let text = |len: u32| {
+        let story = (1..=len).map(|n| format!("step {n}")).collect();
+        Finding { story, ..finding("LOST", "requests", "kill", "kill a") }.to_string()
+    };
+    assert!(text(12).contains("step 12\n REPLAY"));
+    assert!(text(13).contains("step 11\n         … and 2 more lines on the page\n REPLAY"));
+}
+
 #[test]
 fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
     let catalogue = ["job-queue", "quorum"].map(|system| {
@@ -72,7 +90,9 @@ fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
             .unwrap()
     });
     for (check, part, stop, fault, expected) in [
-        ("LOST", "requests", "power-loss", "power-loss a", Some("FM_101")),
+        ("LOST_EFFECT", "requests", "power-loss", "power-loss a", Some("FM_101")),
+        ("LOST", "crash-points", "power-loss", "power-cycle a losing {1}", Some("FM_101")),
+        ("LOST", "requests", "power-loss", "power-loss a", None),
         ("LOST", "requests", "kill", "kill a", None),
         ("NO_RESTART", "crash-points", "kill", "power-cycle a losing {}", Some("FM_002")),
         ("NO_RESTART", "operations", "kill", "kill a", None),
@@ -81,11 +101,7 @@ fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
         ("NO_RECOVERY", "operations", "none", "surge a 10 for 1s", Some("FM_009")),
         ("NO_RECOVERY", "operations", "kill", "kill a", None),
     ] {
-        let finding = json!({
-            "id": "", "key": { "symptom": "", "stop": stop }, "standing": "new", "check": check, "sentence": "", "part": part,
-            "condition": "", "trigger": [format!("at 1s {fault}")], "story": [], "runs": 1, "token": "", "replay": "",
-        });
-        let precedent = serde_json::from_value::<Finding>(finding).unwrap().precedent();
+        let precedent = finding(check, part, stop, fault).precedent();
         assert_eq!(precedent.as_ref().map(|it| it.id), expected, "{check} after {fault}");
         if let Some(it) = precedent {
             let row = format!("| [{}](../../{}) | {} |", it.id, it.spec, it.name);

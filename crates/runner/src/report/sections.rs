@@ -74,6 +74,9 @@ pub struct Report {
     pub is_panic: bool,
     /// Whether a replay may end differently, because something outside the run has affected it.
     pub is_unrepeatable: bool,
+    /// The lines that tell how the failure came about, for a list of findings. They repeat sections, so they are not stored.
+    #[serde(skip)]
+    pub course: Vec<String>,
 }
 
 impl Report {

@@ -93,12 +93,26 @@ pub(crate) struct Details {
     pub(crate) located: Option<Failure>,
 }
 
+impl Details {
+    /// Returns the course of the failure. The most telling part comes first, because a list shows only a few lines.
+    fn course(&self) -> Vec<String> {
+        let Self { story, cause, crashes, how, changes, output, .. } = self;
+        let parts = if story.has_difference {
+            vec![&story.lines, crashes, changes, cause, output]
+        } else {
+            vec![cause, crashes, &story.lines, changes, how, output]
+        };
+        parts.into_iter().flatten().flat_map(|text| text.lines()).map(str::to_owned).collect()
+    }
+}
+
 impl FailureText<'_> {
     pub(crate) fn report(&self) -> Report {
         let mut out = Report {
             is_panic: matches!(self.failure.cause, Cause::Panic { .. }),
             is_unrepeatable: !self.failure.is_reproducible(),
             sections: vec![],
+            course: self.details.course(),
         };
         out.add(Label::Found, &self.found(), "");
         let (what, waits) = self.what();
@@ -317,5 +331,15 @@ mod tests {
             process: Some("client".into()),
         };
         insta::assert_snapshot!(text(&failure).render());
+    }
+
+    #[test]
+    fn course_begins_with_the_story_only_if_that_shows_a_difference() {
+        let course = |has_difference: bool| {
+            let story = Story { lines: vec!["story".into()], has_difference, ..Story::default() };
+            Details { story, cause: vec!["cause".into()], how: vec!["events".into()], ..Details::default() }.course()
+        };
+        assert_eq!(course(true), ["story", "cause"]);
+        assert_eq!(course(false), ["cause", "story", "events"]);
     }
 }

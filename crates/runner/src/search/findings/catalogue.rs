@@ -27,7 +27,8 @@ impl Finding {
         let [trigger] = &self.trigger[..] else { return None };
         let kind = format!("f {trigger}").parse::<PlannedFault>().ok()?.what.kind();
         let (id, name, guard) = match (self.check.as_deref()?, self.part, self.key.stop, kind) {
-            ("LOST_EFFECT" | "LOST" | "DATA", _, Stop::PowerLoss, _) => {
+            // A job is also `LOST` if the power loss only leaves its worker waiting for a reply.
+            ("LOST_EFFECT" | "DATA", _, Stop::PowerLoss, _) | ("LOST", Part::CrashPoints, Stop::PowerLoss, _) => {
                 ("FM_101", "unsynced acknowledgement", "Sync before the acknowledgement")
             }
             ("NO_RESTART", Part::CrashPoints, ..) => ("FM_002", "partial write", "Checksummed, atomic log records"),

@@ -74,12 +74,16 @@ impl fmt::Display for Finding {
         writeln!(f, "finding {id}: {standing}, in {}", counted(self.runs, "run"))?;
         let guard = self.precedent().map(|it| it.to_string());
         let one = std::slice::from_ref;
-        let story = &self.story[..self.story.len().min(STORY_MAX)];
+        let mut story = self.story.clone();
+        if story.len() > STORY_MAX {
+            let rest = story.drain(STORY_MAX - 1..).len();
+            story.push(format!("… and {rest} more lines on the page"));
+        }
         for (label, lines) in [
             ("WHAT", one(&self.sentence)),
             ("IF", one(&self.condition)),
             ("TRIGGER", &self.trigger),
-            ("STORY", story),
+            ("STORY", &story),
             ("GUARD", guard.as_slice()),
             ("REPLAY", one(&self.replay)),
         ] {

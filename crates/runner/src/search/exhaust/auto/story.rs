@@ -11,7 +11,6 @@ use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::shrink::ddmin;
 use crate::search::token::Token;
-use crate::sections::Label;
 use tumult_kernel::disk::merged;
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
@@ -50,9 +49,7 @@ impl Auto<'_> {
         if !failed.failure.is_of_system() {
             finding.story.insert(0, format!("it does not replay: {}", failed.failure));
         }
-        for label in [Label::Cause, Label::Crash, Label::How, Label::Changed, Label::Output] {
-            finding.story.extend(failed.report.section(label).into_iter().flat_map(|section| section.lines.clone()));
-        }
+        finding.story.extend_from_slice(&failed.report.course);
         let page =
             failed.page.as_ref().zip(search.folder.as_ref()).and_then(|(page, folder)| page.strip_prefix(folder).ok());
         let token: Token = failed.token.parse().expect("this search has made it");
