@@ -48,8 +48,9 @@ impl Thread {
 
     /// Suspends the thread like a spinning one, if its registers and its stack are those of its last sample.
     fn pause_if_waiting(&self, reads: &mut CounterReads) {
-        let top = self.context.registers.get().rsp as usize / PAGE * PAGE;
-        let stack = [top.wrapping_sub(PAGE), top, top.wrapping_add(PAGE)].map(|page| self.contents_of(page));
+        let current = self.context.registers.get().rsp as usize / PAGE * PAGE;
+        let stack =
+            [current.wrapping_sub(PAGE), current, current.wrapping_add(PAGE)].map(|page| self.contents_of(page));
         let earlier = reads.sample.replace((self.state(), stack));
         reads.waited_us = if earlier == reads.sample { self.proxy.spin_once(reads.waited_us) } else { 0 };
     }

@@ -130,7 +130,8 @@ impl Proxy {
         self.spin_until(waited_us, || signals::has_caught(self.0))
     }
 
-    /// Suspends it only once, because time can end its loop too.
+    /// Suspends a thread that has waited for `waited_us` in a loop that time can end, so that it then checks its condition
+    /// again. Returns the new duration of the wait.
     pub fn spin_once(&self, waited_us: u64) -> u64 {
         self.spin_until(waited_us, || true)
     }
