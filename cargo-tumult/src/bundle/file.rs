@@ -56,7 +56,9 @@ pub(super) fn new(args: &New, run: &NamedRun<'_>, file: &Path) -> Result<ExitCod
     write_and_run().inspect_err(|_| created.iter().for_each(|path| _ = fs::remove_file(path)))?;
     line(format_args!("wrote the open failure mode {}\npinned the run in {}", copy.display(), created[1].display()))?;
     record_as_kept(run, known, id)?;
-    line("once the bug is fixed, replace the key `open` by `fixed`, and add a `bug_revision` for `confirm`")?;
+    line(
+        "once the bug is fixed, replace the key `open` by `fixed`, and add a `bug_revision` or a `bug_patch` for `confirm`",
+    )?;
     Ok(ExitCode::SUCCESS)
 }
 

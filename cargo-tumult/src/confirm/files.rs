@@ -32,7 +32,8 @@ pub(super) fn confirm(args: &Confirm, first: &Path) -> Result<ExitCode, Error> {
         if !files::run(file, &variables(&out))? {
             let file = file.display();
             return Err(Error::new(format!(
-                "confirm: `{file}` does not pass with the current code; see the output above"
+                "confirm: `{file}` does not pass with the current code; see the output above, and replace `open` by \
+                 `fixed` if the bug is gone"
             )));
         }
     }

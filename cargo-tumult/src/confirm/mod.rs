@@ -55,7 +55,7 @@ fn try_each(
         let result = if sources.is_empty() {
             format!("skipped: it has no {keys}")
         } else {
-            say(format_args!("  Confirming {name} with {sources}"));
+            say(format_args!("  Confirming {name}: it passes today, and must fail in a copy with {sources}"));
             tried += 1;
             let result = run_with_bug(record, declaration, bug).inspect(|_| caught += 1);
             result.map_or_else(|error| format!("FAILED: {error}"), |symptom| format!("caught: {symptom}"))

@@ -31,7 +31,7 @@ fn finding_is_kept_fixed_and_confirmed() {
     project.run(&run, 0, &["open"]);
 
     project.edit(MODE, "open = true", "fixed = '1.1', bug_revision = 'HEAD'");
-    project.run(&confirm, 1, &["but the bug is present", "does not pass with the current code"]);
+    project.run(&confirm, 1, &["has the bug of FM_001", "does not pass with the current code"]);
     project.run(SEARCH, 1, &["1 new failure mode, 1 known", "FM_001, which is no longer", "tumult new FM_002"]);
 
     project.edit("notes.py", "DURABLE = False", "DURABLE = True");

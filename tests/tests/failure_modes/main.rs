@@ -49,7 +49,7 @@ fn open_failure_mode_passes_until_its_bug_is_gone() {
 #[test]
 fn fixed_failure_mode_needs_its_trigger_and_fails_with_its_bug() {
     expect("fm_002::prevent", &[], true, "4 kill");
-    expect("fm_002::prevent", &[BUG], false, "FM_002 is marked as fixed (0.7.12), but the bug is present");
+    expect("fm_002::prevent", &[BUG], false, "has the bug of FM_002, which is marked as fixed (0.7.12)");
     expect("fm_002::prevent", &[BUG, with("misspelled point")], false, "the trigger took effect in 0 of 4");
     expect("fm_002::prevent", &[BUG, with("late plan")], false, "the trigger took effect in 0 of 4");
     expect("fm_002::prevent", &[with("second trigger")], false, "put all faults into one plan");

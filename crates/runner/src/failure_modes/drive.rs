@@ -159,7 +159,9 @@ impl ModeTest<'_> {
                 self.compare(&mut found, unguarded, |run| !run.violated.is_empty(), "the guard");
             }
             Some(label) if found.failure().is_some_and(|it| self.symptoms.match_failure(it)) => {
-                found.notes.push(format!("{} is marked as fixed ({label}), but the bug is present", self.mode.id));
+                found
+                    .notes
+                    .push(format!("this code has the bug of {}, which is marked as fixed ({label})", self.mode.id));
             }
             Some(_) => {}
         }

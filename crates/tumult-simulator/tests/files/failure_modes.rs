@@ -18,7 +18,7 @@ fn each_state_passes_only_with_its_bug_or_its_fix() {
         (", open = true", "no", "", None),
         (", open = true", "yes", "", Some("not reproduced")),
         (", fixed = '2.0'", "yes", "", None),
-        (", fixed = '2.0'", "no", "", Some("but the bug is present")),
+        (", fixed = '2.0'", "no", "", Some("which is marked as fixed")),
         ("", "no", "guard.appendonly = 'yes'", None),
         ("", "no", "guard.hz = 2", Some("WHAT    DATA")),
         ("", "yes", "guard.hz = 2", Some("the guard has no effect")),
