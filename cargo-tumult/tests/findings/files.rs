@@ -2,7 +2,8 @@
 
 use crate::{Project, RESULTS, SEARCH, ids, line};
 
-const MODE: &str = "fm_001_lost_effect.toml";
+const NAME: &str = "lost write after power cycle";
+const MODE: &str = "fm_001_lost_write_after_power_cycle.toml";
 const VERIFY: &str = "verify = { http = 'http://web:8000/note-{n}', expect = 'text' }\nrequest =";
 
 #[test]
@@ -11,13 +12,19 @@ fn finding_is_kept_fixed_and_confirmed() {
     project.run("git init; git add .; git -c user.name=A -c user.email=a@example.com commit -m Begin", 0, &[]);
     project.run("python3 -m venv --without-pip .venv", 0, &[]);
     project.edit("notes.toml", "python3", ".venv/bin/python");
-    let found = project.run(SEARCH, 1, &["2 new failure modes"]);
+    let found = project.run(
+        SEARCH,
+        1,
+        &["2 new failure modes", "web loses power just after PUT /note-{n}", "crashes during PUT"],
+    );
     let [lost, partial] = ids(&found)[..] else { panic!("expected two findings") };
 
     // A replay replaces the summary, but the IDs stay valid.
     project.run(line(&found, "REPLAY"), 1, &["LOST_EFFECT", "notes fails"]);
     project.run(line(&found, " KEEP"), 0, &[MODE]);
-    assert!(project.read(MODE).starts_with("# A service that forgets to sync.\ntitle = \"lost effect\" # One file"));
+    assert!(
+        project.read(MODE).starts_with(&format!("# A service that forgets to sync.\ntitle = \"{NAME}\" # One file"))
+    );
     project.run(&format!("tumult new FM_1 other --from {partial}"), 1, &["the next free ID is FM_2"]);
     project.run(&format!("tumult accept {partial} --reason ' '"), 2, &["expected a few words"]);
     project.run(&format!("tumult accept {partial} --reason 'clients retry'"), 0, &["commit the file"]);
@@ -59,7 +66,7 @@ fn failure_of_a_seed_is_kept_and_confirmed_with_a_patch_and_a_build() {
     project.run(pin, 0, &["pinned in "]);
     project.run(&format!("tumult pin ' PIN     {pin}' --file ./notes.toml"), 0, &["already contains this run"]);
     project.run("tumult pin 0123abcd", 1, &["failed to find `0123abcd`", "use the token"]);
-    project.run(&format!("tumult new FM_001 'lost effect' --from '{}'", line(&found, " REPLAY")), 0, &["still fails"]);
+    project.run(&format!("tumult new FM_001 '{NAME}' --from '{}'", line(&found, " REPLAY")), 0, &["still fails"]);
 
     let confirm = format!("tumult confirm {MODE}");
     project.edit(MODE, "open = true", "open = true, bug_patch = 'fix.patch'");
@@ -79,7 +86,7 @@ fn failures_of_other_searches_are_kept_with_a_search_that_finds_them() {
         project.edit("notes.toml", "request =", VERIFY);
         project.edit("notes.toml", "seeds = 1", key);
         let found = project.run(&format!("tumult run notes.toml {option}"), 1, &[]);
-        project.run(&line(&found, " PIN").replace("pin", "new FM_001 'lost effect' --from"), 0, &[]);
+        project.run(&line(&found, " PIN").replace("pin", &format!("new FM_001 '{NAME}' --from")), 0, &[]);
         assert!(project.read(MODE).contains(&format!("\nsearch = \"{search}\"\n")));
     }
 }

@@ -68,7 +68,7 @@ fn finding_of_a_program_is_listed_once_and_accepted() {
 fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
     let finding = json!({
         "id": "", "key": { "symptom": "", "stop": stop }, "standing": "new", "check": check, "sentence": "", "part": part,
-        "condition": "", "trigger": [format!("at 1s {fault}")], "story": [], "runs": 1, "token": "", "replay": "",
+        "condition": "", "trigger": [], "fault": fault, "story": [], "runs": 1, "token": "", "replay": "",
     });
     serde_json::from_value(finding).unwrap()
 }
@@ -77,7 +77,7 @@ fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
 fn list_says_how_much_of_a_story_it_leaves_out() {
     let text = |len: u32| {
         let story = (1..=len).map(|n| format!("step {n}")).collect();
-        Finding { story, ..finding("LOST", "requests", "kill", "kill a") }.to_string()
+        Finding { story, ..finding("LOST", "requests", "kill", "kill") }.to_string()
     };
     assert!(text(12).contains("step 12\n REPLAY"));
     assert!(text(13).contains("step 11\n         … and 2 more lines on the page\n REPLAY"));
@@ -90,16 +90,16 @@ fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
             .unwrap()
     });
     for (check, part, stop, fault, expected) in [
-        ("LOST_EFFECT", "requests", "power-loss", "power-loss a", Some("FM_101")),
-        ("LOST", "crash-points", "power-loss", "power-cycle a losing {1}", Some("FM_101")),
-        ("LOST", "requests", "power-loss", "power-loss a", None),
-        ("LOST", "requests", "kill", "kill a", None),
-        ("NO_RESTART", "crash-points", "kill", "power-cycle a losing {}", Some("FM_002")),
-        ("NO_RESTART", "operations", "kill", "kill a", None),
-        ("DUPLICATE", "requests", "kill", "kill a", Some("FM_001")),
-        ("DUPLICATE", "requests", "none", "pause a for 1s", Some("FM_011")),
-        ("NO_RECOVERY", "operations", "none", "surge a 10 for 1s", Some("FM_009")),
-        ("NO_RECOVERY", "operations", "kill", "kill a", None),
+        ("LOST_EFFECT", "requests", "power-loss", "power-loss", Some("FM_101")),
+        ("LOST", "crash-points", "power-loss", "power-cycle", Some("FM_101")),
+        ("LOST", "requests", "power-loss", "power-loss", None),
+        ("LOST", "requests", "kill", "kill", None),
+        ("NO_RESTART", "crash-points", "kill", "power-cycle", Some("FM_002")),
+        ("NO_RESTART", "operations", "kill", "kill", None),
+        ("DUPLICATE", "requests", "kill", "kill", Some("FM_001")),
+        ("DUPLICATE", "requests", "none", "pause", Some("FM_011")),
+        ("NO_RECOVERY", "operations", "none", "surge", Some("FM_009")),
+        ("NO_RECOVERY", "operations", "kill", "kill", None),
     ] {
         let precedent = finding(check, part, stop, fault).precedent();
         assert_eq!(precedent.as_ref().map(|it| it.id), expected, "{check} after {fault}");

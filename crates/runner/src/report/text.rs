@@ -99,8 +99,10 @@ impl Details {
         let Self { story, cause, crashes, how, changes, output, .. } = self;
         let parts = if story.has_difference {
             vec![&story.lines, crashes, changes, cause, output]
+        } else if story.lines.is_empty() {
+            vec![cause, crashes, changes, how, output]
         } else {
-            vec![cause, crashes, &story.lines, changes, how, output]
+            vec![cause, crashes, &story.lines, changes, output]
         };
         parts.into_iter().flatten().flat_map(|text| text.lines()).map(str::to_owned).collect()
     }
@@ -340,6 +342,6 @@ mod tests {
             Details { story, cause: vec!["cause".into()], how: vec!["events".into()], ..Details::default() }.course()
         };
         assert_eq!(course(true), ["story", "cause"]);
-        assert_eq!(course(false), ["cause", "story", "events"]);
+        assert_eq!(course(false), ["cause", "story"]);
     }
 }

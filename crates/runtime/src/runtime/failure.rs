@@ -223,6 +223,9 @@ pub trait FailureInternals {
     /// Returns a part of its text that other runs of the same bug share, also after its source lines have moved.
     fn symptom(&self) -> String;
 
+    /// Returns the symptom, and for a violation also the first line of its details.
+    fn detailed_symptom(&self) -> String;
+
     /// Returns whether the system has failed, with a text that contains `symptom`. There, `#` is any number.
     fn has_symptom(&self, symptom: &str) -> bool;
 
@@ -259,6 +262,11 @@ impl FailureInternals for Failure {
             _ => self.to_string(),
         };
         normalised(text.lines().next().unwrap_or_default())
+    }
+
+    fn detailed_symptom(&self) -> String {
+        let Cause::Violation { what, .. } = &self.cause else { return self.symptom() };
+        format!("{}: {}", self.symptom(), normalised(what.lines().next().unwrap_or_default()))
     }
 
     fn has_symptom(&self, symptom: &str) -> bool {

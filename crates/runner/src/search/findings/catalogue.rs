@@ -4,8 +4,9 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::harm::Harm;
 use super::{Finding, Part, Stop};
-use tumult_scenario::fault::{FaultKind, PlannedFault};
+use tumult_scenario::fault::FaultKind;
 
 /// A failure mode of the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -24,21 +25,18 @@ impl Finding {
     /// Returns the failure mode with the same harm and the same kind of trigger, if the catalogue has one.
     pub fn precedent(&self) -> Option<Precedent> {
         // With several faults, the cause is unknown.
-        let [trigger] = &self.trigger[..] else { return None };
-        let kind = format!("f {trigger}").parse::<PlannedFault>().ok()?.what.kind();
-        let (id, name, guard) = match (self.check.as_deref()?, self.part, self.key.stop, kind) {
-            // A job is also `LOST` if the power loss only leaves its worker waiting for a reply.
-            ("LOST_EFFECT" | "DATA", _, Stop::PowerLoss, _) | ("LOST", Part::CrashPoints, Stop::PowerLoss, _) => {
+        let (id, name, guard) = match (self.harm(), self.part, self.key.stop, self.fault?) {
+            // A job is also lost if the power loss only leaves its worker waiting for a reply.
+            (Harm::LostWrite, _, Stop::PowerLoss, _)
+            | (Harm::LostJob | Harm::WrongData, Part::CrashPoints, Stop::PowerLoss, _) => {
                 ("FM_101", "unsynced acknowledgement", "Sync before the acknowledgement")
             }
-            ("NO_RESTART", Part::CrashPoints, ..) => ("FM_002", "partial write", "Checksummed, atomic log records"),
-            ("REPEATED_EFFECT" | "DUPLICATE" | "DUPLICATED", .., FaultKind::Pause) => {
-                ("FM_011", "zombie worker", "Fencing")
+            (Harm::FailedRestart, Part::CrashPoints, ..) => {
+                ("FM_002", "partial write", "Checksummed, atomic log records")
             }
-            ("REPEATED_EFFECT" | "DUPLICATE" | "DUPLICATED", Part::Requests, ..) => {
-                ("FM_001", "retry duplication", "Idempotent commit")
-            }
-            ("NO_RECOVERY", .., FaultKind::Surge) => {
+            (Harm::Repetition, .., FaultKind::Pause) => ("FM_011", "zombie worker", "Fencing"),
+            (Harm::Repetition, Part::Requests, ..) => ("FM_001", "retry duplication", "Idempotent commit"),
+            (Harm::Outage, .., FaultKind::Surge) => {
                 ("FM_009", "backpressure collapse", "Admission control, deadlines that go with jobs")
             }
             _ => return None,

@@ -1,9 +1,11 @@
 //! [`Findings`]: the result of `search = "auto"`, as data.
 //!
-//! `text` lists it for a terminal and `page` for a browser, with the guards that the `catalogue` suggests. `publish` ends a
-//! search with both. `known` has the findings for which a search no longer fails, some of them as open failure `modes`.
+//! `text` lists it for a terminal and `page` for a browser, ordered by `harm` and with the guards that the `catalogue`
+//! suggests. `publish` ends a search with both. `known` has the findings for which a search no longer fails, some of them as
+//! open failure `modes`.
 
 mod catalogue;
+mod harm;
 mod known;
 mod modes;
 mod page;
@@ -18,6 +20,7 @@ pub(super) use known::EXTENSION;
 pub use known::Known;
 pub use modes::{MODES_OF_FILES, Modes};
 pub use tumult_scenario::audit::Stop;
+use tumult_scenario::fault::FaultKind;
 
 /// The searches among which `auto` divides its time, in the order in which they begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -154,6 +157,8 @@ pub struct Finding {
     pub condition: String,
     /// The faults of the search, in the text form of plans.
     pub trigger: Vec<String>,
+    /// Their kind, if there is exactly one fault.
+    pub fault: Option<FaultKind>,
     /// The course of the failure. Only a new finding has all of it.
     pub story: Vec<String>,
     /// The number of runs that have shown it.
@@ -169,14 +174,7 @@ pub struct Finding {
 impl Finding {
     /// Returns a value that sorts the worst finding first: by its harm, and then by the mildness of its fault.
     pub fn rank(&self) -> impl Ord + use<> {
-        const HARMS: [&[&str]; 3] = [
-            &["NO_RESTART", "NO_RECOVERY"],
-            &["LOST_EFFECT", "LOST", "DATA", "LOST_UPDATE"],
-            &["STALE_CACHE", "NEW_ERROR", "LATE", "TEST"],
-        ];
-        let [is_outage, is_loss, is_passing] =
-            HARMS.map(|ids| self.check.as_deref().is_some_and(|id| ids.contains(&id)));
-        (self.standing.clone(), !is_outage, !is_loss, is_passing, self.key.stop, self.id.clone())
+        (self.standing.clone(), self.harm(), self.key.stop, self.id.clone())
     }
 }
 

@@ -44,8 +44,8 @@ impl Findings {
         };
         let (command, id) = (command_name(), &worst.id);
         let keep = (worst.standing == Standing::New && !subject.is_ordinary()).then(|| {
-            let name = worst.check.as_deref().unwrap_or("finding").to_lowercase().replace('_', " ");
-            ("KEEP".into(), format!("{command} new {} {} --from {id}", modes::next_id(subject), shell_words([name])))
+            let name = shell_words([worst.suggested_name()]);
+            ("KEEP".into(), format!("{command} new {} {name} --from {id}", modes::next_id(subject)))
         });
         let accept = format!("{command} accept {id}{} --reason 'why it is harmless'", subject.options_of_handle());
         keep.into_iter().chain([("ACCEPT".into(), accept)]).collect()

@@ -8,6 +8,8 @@ use super::{Case, Survey};
 use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
+use tumult_base::Time;
+use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
 pub(super) const STATES: u32 = 6;
@@ -39,7 +41,8 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
         }
         for (pass, (_, point)) in spread(piece).into_iter().take(POINTS_MAX) {
             let pass = variant + pass + usize::from(is_tried_late(&point.at));
-            ranked.extend(at_point(survey, point, &work.1).map(|(turn, case)| ((pass + turn, time(point)), case)));
+            let cases = at_point(survey, point, &work.1, occasion(survey, work, time(point)));
+            ranked.extend(cases.map(|(turn, case)| ((pass + turn, time(point)), case)));
         }
     }
     // Within a pass, each run continues from the snapshot of the one before it.
@@ -62,13 +65,26 @@ fn spread<T>(items: &[T]) -> Vec<(usize, &T)> {
     all
 }
 
+/// Describes a moment of the work of a process. If that has just replied, the finished request says more.
+fn occasion(survey: &Survey<'_>, (process, work): &(u32, String), at: Time) -> String {
+    let listing = &survey.run.listing;
+    let has_just_replied = |it: &&Exchange| {
+        it.receiver == *process
+            && it.reply.as_ref().is_some_and(|reply| (reply.ended..reply.ended + PAUSE_MAX).contains(&at))
+    };
+    match listing.exchanges.iter().rfind(has_just_replied).filter(|_| listing.handled_by(*process, at).is_none()) {
+        Some(request) => format!("just after {}", survey.work_of(request.sender, Some(request.sent))),
+        None => format!("during {work}"),
+    }
+}
+
 /// Returns a case for each state of a point, with its turn. The loss of nothing and the first loss share the first turn.
-fn at_point(survey: &Survey<'_>, point: &Point, work: &str) -> impl Iterator<Item = (usize, Case)> {
+fn at_point(survey: &Survey<'_>, point: &Point, work: &str, occasion: String) -> impl Iterator<Item = (usize, Case)> {
     let (run, pending) = (survey.run, Arc::new(point.at.pending.clone()));
     point.at.pending.states.iter().enumerate().map(move |(index, lost)| {
         let config = point.config_of((survey.config, run.executables.ready_at), &run.process_names, lost.clone());
         let fate = if lost.is_empty() { "crashes" } else { "loses power" };
-        let condition = format!("{} {fate} during {work}", survey.name(point.at.process));
+        let condition = format!("{} {fate} {occasion}", survey.name(point.at.process));
         let case = Case::new(Part::CrashPoints, work.to_owned(), condition, config);
         (if lost.is_empty() { 0 } else { index }, Case { pending: Some(Arc::clone(&pending)), ..case })
     })

@@ -135,6 +135,7 @@ impl Auto<'_> {
             part: case.part,
             condition: case.condition.clone(),
             trigger: faults().map(trigger_of).collect(),
+            fault: faults().next().filter(|_| faults().count() == 1).map(|it| it.what.kind()),
             story: lines.collect(),
             runs: 1,
             token: token.to_string(),
@@ -147,6 +148,9 @@ impl Auto<'_> {
 /// Returns the part of a failure's text that identifies its bug.
 pub(super) fn symptom_of(failure: &Failure) -> String {
     let failure = masked_failure(failure);
-    let Some(id) = failure.invariant().filter(|id| CATCH_ALLS.contains(id)) else { return failure.symptom() };
-    format!("{}:{}", failure.symptom(), failure.wording()[id.len()..].lines().next().unwrap_or_default())
+    if failure.invariant().is_some_and(|id| CATCH_ALLS.contains(&id)) {
+        failure.detailed_symptom()
+    } else {
+        failure.symptom()
+    }
 }
