@@ -19,6 +19,8 @@ pub struct Message {
     pub ends_call: bool,
     /// The state of the session afterwards, if a server has finished the work of that call.
     pub session: Option<Session>,
+    /// The value by which the receiver of a request of HTTP/1.1 can recognize its retries.
+    pub idempotency_key: Option<String>,
 }
 
 /// The purpose of a message.

@@ -46,7 +46,9 @@ impl Http1 {
         let call = Some(self.is_head.len());
         self.is_head.push(method == "HEAD");
         let words = with_body(&format!("{method} {path}"), &body);
-        Some(Message { call, ..Message::new(len, words, request(method, path, &body)) })
+        let key = head.headers.iter().find(|header| header.name.to_ascii_lowercase().contains("idempotency"));
+        let idempotency_key = key.map(|header| text(header.value));
+        Some(Message { call, idempotency_key, ..Message::new(len, words, request(method, path, &body)) })
     }
 
     fn response(&mut self, rest: Rest<'_>) -> Option<Message> {

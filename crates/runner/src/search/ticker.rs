@@ -49,6 +49,8 @@ pub(super) struct SearchState {
     is_walking: AtomicBool,
     /// The lines about the first failure.
     failure: OnceLock<Vec<String>>,
+    /// The announcements that are not yet printed.
+    news: Mutex<Vec<String>>,
 }
 
 impl SearchState {
@@ -84,6 +86,15 @@ impl SearchState {
 
     fn activity(&self) -> MutexGuard<'_, Option<&'static str>> {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Prints a line about a result after which the search goes on.
+    pub(super) fn announce(&self, line: String) {
+        self.news().push(line);
+    }
+
+    fn news(&self) -> MutexGuard<'_, Vec<String>> {
+        self.news.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes the failure of the run with these settings, unless another one is known.
@@ -158,7 +169,7 @@ impl Lines {
             return lines.clone();
         }
         if elapsed < self.next {
-            return vec![];
+            return std::mem::take(&mut state.news());
         }
         self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
         let (runs, activity) = (state.runs.load(Ordering::Relaxed), *state.activity());
@@ -170,16 +181,18 @@ impl Lines {
             }
             Some(activity) => format!("{activity} {after}"),
             None if total > 1 => {
-                format!("{runs} of {total} {unit} done {after}{}", self.time_left(runs, total, elapsed))
+                let needed = elapsed.as_secs().saturating_mul(total.saturating_sub(runs)).checked_div(runs);
+                format!("{runs} of {total} {unit} done {after}{}", self.time_left(Some(needed.unwrap_or(0)), elapsed))
             }
-            None if runs > 1 => format!("{runs} runs done {after}"),
+            None if runs > 1 => format!("{runs} runs done {after}{}", self.time_left(None, elapsed)),
             None => format!("still running {after}"),
         }]
     }
 
-    fn time_left(&self, done: u64, total: u64, elapsed: Duration) -> String {
-        let needed = elapsed.as_secs().saturating_mul(total.saturating_sub(done)).checked_div(done).unwrap_or(0);
-        match self.budget.map_or(needed, |budget| needed.min(budget.saturating_sub(elapsed).as_secs())) {
+    /// Describes the time until the budget ends, or until the remaining cases have had the seconds that they `need`.
+    fn time_left(&self, need: Option<u64>, elapsed: Duration) -> String {
+        let rest = self.budget.map(|budget| budget.saturating_sub(elapsed).as_secs());
+        match need.into_iter().chain(rest).min().unwrap_or(0) {
             0 => String::new(),
             seconds @ ..120 => format!(", about {seconds} s left"),
             seconds => format!(", about {} min left", seconds / 60),
@@ -210,6 +223,16 @@ mod tests {
         let line = |budget| Lines { budget, ..Lines::new(None, INTERVAL) }.due(&state, INTERVAL);
         assert_eq!(line(None), ["1 of 5 runs done after 10 s, about 40 s left"]);
         assert_eq!(line(Some(3 * INTERVAL)), ["1 of 5 runs done after 10 s, about 20 s left"]);
+    }
+
+    #[test]
+    fn search_without_a_total_shows_its_budget_and_each_announcement_once() {
+        let (state, mut lines) = (SearchState::default(), Lines::new(None, INTERVAL));
+        lines.budget = Some(3 * INTERVAL);
+        state.runs.store(7, Ordering::Relaxed);
+        state.announce("lost".into());
+        let all = [1, 2, 10].map(|seconds| lines.due(&state, Duration::from_secs(seconds))).concat();
+        assert_eq!(all, ["lost", "7 runs done after 10 s, about 20 s left"]);
     }
 
     #[test]

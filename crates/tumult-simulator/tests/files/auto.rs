@@ -97,13 +97,48 @@ fn rows_are_counted_without_a_read() {
 }
 
 #[test]
+fn call_that_fails_after_its_work_leaves_nothing_half_done() {
+    let text = changed(&races::file("order/{n}", "deadline"), "search = 'races'", "spare = ['db', 'web', 'front']");
+    let text = changed(&text, "http://web", "http://front") + &races::machine("'front'", "relay") + "ready.port = 8000";
+    assert_clean(&search(&text, &[("TUMULT_FOCUS", "COMMIT")]));
+}
+
+#[test]
+fn repeated_call_is_listed_unless_it_has_the_same_key_and_fails_if_a_read_shows_it() {
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/charges.py");
+    let shop = |options: &str, expect: &str| {
+        let text = format!(
+            "title = 'charges'\nspare = ['bank', 'shop']\nphases = {{ warmup = '0s', baseline = '3s', during = '4s' }}\n\
+             [[machines]]\nname = ['bank', 'shop']\ncommand = 'python3 -S charges.py {{machine}} {options}'\n\
+             files.'/charges.py' = '{source}'\nready.port = 8000\n\
+             [[workload]]\nname = 'user'\nevery = '1s'\n\
+             request = [{{ http = 'http://shop:8000/{{n}}', method = 'POST' }}, {{ http = 'http://shop:8000/{{n}}', expect = '{expect}' }}]"
+        );
+        search(&text, &[FAIL_FAST, ("TUMULT_FOCUS", "POST")])
+    };
+    for (options, is_listed) in [("", true), ("new-key", true), ("same-key", false)] {
+        let ran = shop(options, ".");
+        assert!(
+            ran.code == 0 && ran.report.contains("one request repeats its `POST /*`") == is_listed,
+            "{}",
+            ran.report
+        );
+    }
+    shop("", "^1$").assert_finding("WRONG_EFFECT", "gets `2`");
+}
+
+#[test]
 fn flow_that_shows_nothing_does_not_pass_silently() {
     let briefly = |from, to| search(&changed(&notes(""), from, to), &[("TUMULT_TIME", "1ms")]);
-    briefly("{n}' }", "{n}', expect = 'third' }")
-        .assert_fails_with(&["fails without any fault of the search: no `third`"]);
+    let broken = search(&changed(&notes(""), "{n}' }", "{n}', expect = 'third' }"), &[]);
+    broken.assert_fails_with(&["fails without any fault of the search: no `third`"]);
+    assert!(!broken.report.contains("no new failure mode"), "{}", broken.report);
     briefly("<session>.+", "<session>none").assert_fails_with(&["because its setup fails"]);
     let blind = briefly("{n}' }", "{n}', only_reads = false }");
     assert!(blind.code == 0 && blind.report.contains("nothing shows whether `POST "), "{}", blind.report);
+    let half = briefly("'second'", "'first'");
+    let is_named = |method: &str| half.report.contains(&format!("nothing shows whether `{method} "));
+    assert!(half.code == 0 && is_named("PUT") && !is_named("POST"), "{}", half.report);
 }
 
 #[test]

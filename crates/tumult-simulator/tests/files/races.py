@@ -175,9 +175,24 @@ def handle_despite_faults(name: str, argument: str = "") -> tuple[int, str]:
         return handle(name, argument) if "resend" in OPTIONS else (200 if "optimistic" in OPTIONS else 503, "")
 
 
+def relay(request: str) -> tuple[int, str]:
+    connection = _socket.socket()
+    try:
+        connection.connect((b"web", 8000))
+        connection.sendall(request.encode())
+        return int(connection.recv(4096).split()[1]), ""
+    except (OSError, IndexError):
+        return 502, ""
+    finally:
+        connection.close()
+
+
 def answer(descriptor: int) -> None:
     if request := os.read(descriptor, 4096).decode():
-        status, body = handle_despite_faults(*request.split()[1].split("/")[1:])
+        begun, path = time.monotonic(), request.split()[1].split("/")[1:]
+        status, body = relay(request) if "relay" in OPTIONS else handle_despite_faults(*path)
+        if "deadline" in OPTIONS and time.monotonic() > begun + 0.3:
+            status = 504
         os.write(descriptor, f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     os.close(descriptor)
 

@@ -7,7 +7,7 @@ const SCHEMA: &str = "CREATE TABLE accounts AS SELECT 0 AS balance, now() AS cha
     CREATE TABLE users (name text, id serial); CREATE TABLE jobs (name text)";
 const SKEW: &str = "duty leave/ann leave/bob";
 
-fn machine(name: &str, options: &str) -> String {
+pub(crate) fn machine(name: &str, options: &str) -> String {
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/races.py");
     format!(
         "[[machines]]\nname = {name}\ncommand = \"python3 -S races.py {options}\"\nfiles.'/races.py' = '{source}'\n"

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use super::crash_points::Point;
 use super::progress::Progress;
 use super::requests::Oracle;
+use super::requests::audit::has_failing_flow;
 use super::{CausedFailure, plain};
 use crate::search::builder::Search;
 use crate::search::findings::{Finding, Findings, Part, Standing};
@@ -65,8 +66,10 @@ impl Search {
     pub(in crate::search) fn run_auto(&self, runner: &Runner<'_>, begun: Instant) -> Found {
         let strict = Runner { symptoms: None, ..runner.without_stopping(runner.deadline.unwrap_or(begun + TIME)) };
         let (config, mut first) = self.undisturbed_run(&strict);
-        if first.failure.is_some() {
-            let warnings = vec!["the run fails without any fault of the search".into()];
+        // The checks that need no declaration expect nothing of a flow that does not work.
+        if first.failure.is_some() || first.listing.races.test.has_no_checks && has_failing_flow(&first) {
+            let warnings =
+                Vec::from_iter(first.failure.is_some().then(|| "the run fails without any fault of the search".into()));
             let digests = [(0, self.digest(0, &config, first))];
             return Self { warnings, ..self.with_one_seed() }.conclude(&strict, &digests, None, begun.elapsed());
         }
@@ -91,7 +94,7 @@ impl Search {
             test_failures: vec![],
             begun,
         };
-        self.state.while_walking(|| auto.run(&mut progress));
+        auto.run(&mut progress);
         auto.conclude(runner)
     }
 
@@ -121,7 +124,6 @@ impl Auto<'_> {
             self.schedule.resume(done);
             self.resume(findings);
         }
-        self.search.state.plan(self.schedule.remaining());
         let stops_at_first = self.search.after_failure.is_none() || self.search.bug.is_some();
         while !(stops_at_first && self.worst().is_some())
             && let Some(part) = self.schedule.next()
@@ -176,7 +178,10 @@ impl Auto<'_> {
         let is_first = |finding: &mut Finding| finding.standing == Standing::New && !self.has_seen(finding);
         if let Some(finding) = findings.pop_if(is_first) {
             let (finding, report) = self.explain(case, finding, run);
-            self.reports.extend(report.map(|report| (finding.token.clone(), report)));
+            if let Some(report) = report {
+                self.search.state.announce(format!("finding {}: {}", finding.id, finding.sentence));
+                self.reports.insert(finding.token.clone(), report);
+            }
             findings.push(finding);
         } else if run.failure.is_none() {
             self.passed.push((self.runs - 1, run));

@@ -31,7 +31,6 @@ impl Auto<'_> {
         }
         let (config, failure) =
             run.config.as_deref().zip(run.failure.as_deref()).expect("a failing run keeps its settings");
-        search.state.note_failure(&search.subject, config, failure);
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
         let (mut finding, run) = match self.shrunk(case, config, &symptom_of(failure)) {
             Some((case, run)) => {

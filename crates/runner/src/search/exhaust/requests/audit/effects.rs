@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::shape::outline;
+use super::super::shape::{main_message, outline};
 use super::flows::{answer_to, identity_of, is_read, name_of};
 use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
 use tumult_base::message::{Meaning, Verb};
@@ -44,8 +44,14 @@ struct Tally {
     confirmed: Vec<(Time, u64)>,
     /// Number of the requests for it whose result is unknown.
     doubtful: u64,
+    /// Number of the server errors of a receiver that makes calls itself, and so may have done a part of its work.
+    abandoned: u64,
     /// The contents of the confirmed messages.
     identities: BTreeSet<u64>,
+    /// The idempotency keys among them.
+    keys: BTreeSet<String>,
+    /// Number of those that repeat an earlier one, but need not repeat its effect.
+    harmless: u64,
     /// The bytes of the longest message.
     longest: usize,
 }
@@ -53,6 +59,26 @@ struct Tally {
 impl Tally {
     fn total(&self) -> u64 {
         self.confirmed.iter().map(|(_, count)| count).sum()
+    }
+
+    /// Counts an HTTP call. If its receiver `makes_calls` itself, these show what it has done.
+    fn add_call(&mut self, call: &Exchange, makes_calls: bool) {
+        self.longest = self.longest.max(call.len);
+        match answer_to(call) {
+            // A conflict is the usual answer to a retry whose original has arrived.
+            answer @ (Answer::Expected | Answer::Status(409)) => {
+                self.confirmed.push((call.sent, 1));
+                let key = main_message(call).and_then(|it| it.idempotency_key.clone());
+                let has_known_key = key.is_some_and(|key| !self.keys.insert(key));
+                let is_copy = !self.identities.insert(identity_of(call));
+                let is_idempotent = call.operations().any(|it| it.verb == Verb::Idempotent);
+                let is_absorbed = is_idempotent || makes_calls || answer != Answer::Expected;
+                self.harmless += u64::from(has_known_key || is_copy && is_absorbed);
+            }
+            Answer::Status(500..) if makes_calls => self.abandoned += 1,
+            Answer::Status(_) => {}
+            Answer::Error | Answer::Mismatch => self.doubtful += 1,
+        }
     }
 }
 
@@ -145,7 +171,7 @@ impl Laws {
         let own = self.all().filter(|(_, law)| law.is_synchronous && law.explanations[0].len() == 1);
         let own = own.filter_map(|(effect, law)| {
             let (share, tally) = (*law.explanations[0].get(request)?, &tallies[effect]);
-            Some((effect, law.distinct(tally).div_ceil(share), law.possible(tally) / share))
+            Some((effect, law.distinct(tally).div_ceil(share), (law.possible(tally) + tally.abandoned) / share))
         });
         let (present, begun, _) = own.clone().max_by_key(|(_, begun, _)| *begun)?;
         let (absent, _, complete) = own.min_by_key(|(.., complete)| *complete).filter(|it| it.2 < begun)?;
@@ -201,7 +227,7 @@ impl Law {
     fn repetition(&self, effect: &Effect, tally: &Tally, demand: &BTreeMap<String, Demand>) -> Option<Anomaly> {
         let limits: Option<Vec<u64>> =
             self.explanations.iter().map(|shares| sum(shares, demand, |it| it.sent)).collect();
-        let (limit, found) = (limits?.into_iter().max()?, self.distinct(tally));
+        let (limit, found) = (limits?.into_iter().max()?, tally.total() - tally.harmless);
         (found > limit).then(|| Anomaly {
             id: REPEATED_EFFECT,
             title: format!("one request repeats its `{}`", effect.words),
@@ -270,22 +296,16 @@ fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> {
     let counts = |it: &&Exchange| {
         it.sent >= start && !clients.contains(&it.sender) && (it.reply.is_some() || Some(it.position) != cut)
     };
+    let senders: BTreeSet<u32> = all.iter().map(|it| it.sender).collect();
     let mut tallies = BTreeMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
         let Some(words) = name_of(call).filter(|it| !is_read(it)) else {
             continue;
         };
-        let tally = tallies.entry(Effect { class: Class::Message, words }).or_default();
-        tally.longest = tally.longest.max(call.len);
-        match answer_to(call) {
-            // A conflict is the usual answer to a retry whose original has arrived.
-            Answer::Expected | Answer::Status(409) => {
-                tally.confirmed.push((call.sent, 1));
-                tally.identities.insert(identity_of(call));
-            }
-            Answer::Status(_) => {}
-            Answer::Error | Answer::Mismatch => tally.doubtful += 1,
-        }
+        tallies
+            .entry(Effect { class: Class::Message, words })
+            .or_default()
+            .add_call(call, senders.contains(&call.receiver));
     }
     for transaction in transactions(all).iter().filter(|it| !it.is_undone()) {
         let Some(end) = Some(&all[transaction.end().exchanges[1]]).filter(counts) else { continue };

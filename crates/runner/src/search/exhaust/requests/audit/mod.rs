@@ -26,10 +26,12 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions
 pub(in crate::search) const NO_RESTART: &str = "NO_RESTART";
 pub(in crate::search) const NO_RECOVERY: &str = "NO_RECOVERY";
 pub(in crate::search) const LOST_EFFECT: &str = "LOST_EFFECT";
+pub(in crate::search) const WRONG_EFFECT: &str = "WRONG_EFFECT";
 pub(in crate::search) const PARTIAL_EFFECT: &str = "PARTIAL_EFFECT";
 pub(in crate::search) const REPEATED_EFFECT: &str = "REPEATED_EFFECT";
 /// The IDs of all checks, the gravest first.
-pub(in crate::search) const CHECKS: [&str; 5] = [NO_RESTART, NO_RECOVERY, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT];
+pub(in crate::search) const CHECKS: [&str; 6] =
+    [NO_RESTART, NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT];
 
 /// A difference from the undisturbed run.
 #[derive(Debug)]
@@ -57,19 +59,16 @@ impl Usual {
         run.failure.is_none().then(|| Self { laws: Laws::of(run, &flows), flows, ended }.into())
     }
 
-    /// Records the writes of a flow whose loss no check would notice. It is a warning if these are all of them.
+    /// Records the writes of a flow whose loss no check would notice.
     fn record_unseen_writes(&self, flow: &Flow, ledger: &mut Ledger) {
-        const FIX: &str = "add a step that reads its data back, with `only_reads = true` unless it is a `GET`";
+        const FIX: &str = "read its data back in a later step with an `expect`, and mark reads other than `GET` with `only_reads = true`";
         let writes = flow.steps.iter().enumerate().filter(|(_, step)| !step.is_read);
-        let (seen, unseen): (Vec<_>, Vec<_>) =
-            writes.partition(|(index, step)| readings::shows_effect(flow, *index) || self.laws.cover(&step.words));
-        for (_, Step { words, .. }) in unseen {
-            if seen.is_empty() {
-                return ledger.miss(Obligation::Comparison, words, &|| {
+        for (index, Step { words, .. }) in writes {
+            if !readings::shows_effect(flow, index) && !self.laws.cover(words) {
+                ledger.miss(Obligation::Comparison, words, &|| {
                     format!("nothing shows whether `{words}` takes effect; {FIX}")
                 });
             }
-            ledger.meet(Obligation::Omissions, &format!("the effect of `{words}`"), 1);
         }
     }
 }
@@ -132,6 +131,11 @@ impl Auditor {
             run.ledger = run.ledger.only_allowances();
         }
     }
+}
+
+/// Returns whether a flow still fails at the end of a run.
+pub(in crate::search::exhaust) fn has_failing_flow(run: &RunOutcome) -> bool {
+    run.listing.observations.flows.iter().any(|flow| recovery::latest_failure(flow).is_some())
 }
 
 /// Returns the settings of the run that has only the declared faults.

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::recovery::latest_failure;
-use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT};
-use tumult_base::counted;
+use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, WRONG_EFFECT};
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, Readings, Retry};
 
 /// The replies that an undisturbed flow gives after each number of steps.
@@ -55,14 +54,12 @@ impl<'a> Stages<'a> {
             format!("a reply without `{}`: ", missing.join("`, `"))
         };
         let read = &self.usual.steps[step].words;
+        let stage = self
+            .last_write(steps)
+            .map_or("before any write".into(), |it| format!("after `{}`", self.usual.steps[it].words));
         Some((
             step,
-            format!(
-                "`{read}` gets {lack}{}\nan undisturbed pass that ends after {} gets {}",
-                ours.text,
-                counted(steps, "step"),
-                theirs.text
-            ),
+            format!("`{read}` gets {lack}{}\nwithout faults, such a read {stage} gets {}", ours.text, theirs.text),
         ))
     }
 
@@ -86,9 +83,17 @@ impl<'a> Stages<'a> {
         let write = self.last_write(done);
         let history =
             write.map(|it| format!("`{}` succeeded at {}, but ", self.usual.steps[it].words, pass.sent[it].end));
-        let fate = if pass.readings[&read].answer.is_error() { "cannot read" } else { "does not reflect" };
+        let (ours, usual) = (&pass.readings[&read], &self.after(done)?[&read]);
+        let (id, fate) = match ours.answer {
+            // A wrong number can mean a repetition as well as a loss.
+            Answer::Mismatch if self.usual.steps[read].is_specific && ours.echo == usual.echo => {
+                (WRONG_EFFECT, "does not match its pattern after")
+            }
+            answer if answer.is_error() => (LOST_EFFECT, "cannot read"),
+            _ => (LOST_EFFECT, "does not reflect"),
+        };
         Some(Anomaly {
-            id: LOST_EFFECT,
+            id,
             title: format!("`{}` {fate} an acknowledged write", self.usual.steps[read].words),
             what: format!("for n = {}, {}{contrast}", pass.number, history.unwrap_or_default()),
             is_reliable: true,
