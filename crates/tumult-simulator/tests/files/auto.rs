@@ -85,6 +85,14 @@ fn machine_must_start_again_but_may_wait_for_a_lease() {
 }
 
 #[test]
+fn crashed_first_start_may_wait_for_its_lock_to_expire() {
+    search(&notes("migration"), &[FAIL_FAST]).assert_finding("NO_RESTART web cannot start again", "locked");
+    let patient = search(&notes("migration expiry"), &[]);
+    assert_clean(&patient);
+    assert!(patient.report.contains("interrupted starts: "), "{}", patient.report);
+}
+
+#[test]
 fn rows_are_counted_without_a_read() {
     let shop = |options: &str| {
         let text = changed(&races::file("ship/{n}", options), "search = 'races'", "spare = ['db', 'web']");
@@ -92,6 +100,8 @@ fn rows_are_counted_without_a_read() {
     };
     shop("autocommit").assert_finding("PARTIAL_EFFECT", "`INSERT INTO users`, but not `INSERT INTO jobs`");
     shop("optimistic").assert_finding("LOST_EFFECT", "lacks its `INSERT INTO ");
+    let logged = shop("optimistic log");
+    assert!(logged.code == 0 && logged.report.contains("a bug unless `UPDATE accounts`"), "{}", logged.report);
     shop("resend").assert_finding("REPEATED_EFFECT", "on reply \"COMMIT\"");
     assert_clean(&shop(""));
 }

@@ -45,6 +45,11 @@ if "pid-file" in OPTIONS:
 if "lease" in OPTIONS:
     assert not os.path.exists("lease") or time.time() > os.stat("lease").st_mtime + 50
     save("lease", "")
+if "migration" in OPTIONS:
+    assert not os.path.exists("lock") or "expiry" in OPTIONS and time.time() > os.stat("lock").st_mtime + 30, "locked"
+    save("lock", "")
+    os.remove("lock")
+    sync(".")
 listener = _socket.socket()
 listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
 listener.bind((b"0.0.0.0", 8000))

@@ -167,11 +167,20 @@ def handle(name: str, argument: str = "") -> tuple[int, str]:
         pool.append(db)
 
 
+def log_error() -> None:
+    try:
+        Database()("UPDATE accounts SET code = 'error'")
+    except OSError:
+        pass
+
+
 def handle_despite_faults(name: str, argument: str = "") -> tuple[int, str]:
     try:
         return handle(name, argument)
     except OSError:
         pool.clear()
+        if "log" in OPTIONS:
+            _thread.start_new_thread(log_error, ())
         return handle(name, argument) if "resend" in OPTIONS else (200 if "optimistic" in OPTIONS else 503, "")
 
 

@@ -102,6 +102,10 @@ impl Sim {
         if let Some(mut conditions) = conditions.filter(|_| incarnation(self) != before) {
             conditions.functions = self.startup.conditions.remove(&process).unwrap_or_default().functions;
             conditions.start_waiting(&self.run, process);
+            // An audit expects only that the process starts in the end, as when a lease has expired.
+            if self.config.search.audit.is_some() {
+                self.hooks.supervisor.borrow_mut().take_over(&self.run, process, conditions.declared.clone());
+            }
             self.startup.conditions.insert(process, conditions);
         }
         true

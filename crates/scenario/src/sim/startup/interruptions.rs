@@ -101,7 +101,7 @@ impl Sim {
     /// Cancels the faults whose request has not come, because all processes are ready.
     pub(super) fn end_interruptions(&mut self) {
         self.startup.interruptions.writes = self.count_writes();
-        if self.faults.plan.iter().any(PlannedFault::is_of_startup) {
+        if self.is_interrupted() || self.faults.plan.iter().any(PlannedFault::is_of_startup) {
             self.hooks.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
             self.hooks.supervisor.borrow_mut().dismiss(&self.run);
         }

@@ -1,4 +1,4 @@
-//! [`Supervisor`]: starts a process again whose start a fault at a request has interrupted, as an orchestrator does.
+//! [`Supervisor`]: starts a process again whose start a fault has interrupted, as an orchestrator does.
 //!
 //! It serves the start-up, and the start of a new release. *Must never* change a run before such a fault.
 
@@ -89,6 +89,12 @@ impl Supervisor {
         } else {
             return;
         }
+        self.has_fault = true;
+    }
+
+    /// Begins its work for a process that has just lost power during the start-up.
+    pub(super) fn take_over(&mut self, run: &Run, process: Process, required: Readiness) {
+        self.add(run, process, required);
         self.has_fault = true;
     }
 

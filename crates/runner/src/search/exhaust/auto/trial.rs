@@ -12,7 +12,7 @@ use crate::search::padding::Padding;
 use crate::search::token::Token;
 use crate::secrets::{masked, masked_failure};
 use tumult_base::judge::Obligation;
-use tumult_runtime::runtime::{Failure, FailureInternals as _};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
 use tumult_scenario::fault::FaultKind;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
@@ -96,9 +96,12 @@ impl Auto<'_> {
         // Different bugs violate one invariant, but rarely end in the same crash or outage.
         let is_ambiguous =
             failure.invariant().is_some_and(|id| ![NO_RESTART, NO_RECOVERY].contains(&id) && !CATCH_ALLS.contains(&id));
-        let finding =
-            self.finding(case, run, (&symptom_of(failure), is_ambiguous), &failure.to_string(), Standing::New);
-        Finding { check: failure.invariant().map(str::to_owned), ..finding }
+        let (check, text) = match &failure.cause {
+            Cause::NotReady { what, said } => (Some(NO_RESTART), format!("{NO_RESTART} {what}\n{said}")),
+            _ => (failure.invariant(), failure.to_string()),
+        };
+        let finding = self.finding(case, run, (&symptom_of(failure), is_ambiguous), &text, Standing::New);
+        Finding { check: check.map(str::to_owned), ..finding }
     }
 
     fn of_warning(&self, case: &Case, run: &RunOutcome, subject: &str, text: &str) -> Finding {

@@ -143,11 +143,12 @@ impl Laws {
             .map(|(effect, _)| &*effect.words)
     }
 
-    /// Returns the anomalies of a run, and whether it has a new kind of effect. That may be a compensation, or a fallback
-    /// such as a dead letter.
-    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> (Vec<Anomaly>, bool) {
+    /// Returns the anomalies of a run, and a kind of effect that is new in it. That may be a compensation, or a fallback such
+    /// as a dead letter.
+    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> (Vec<Anomaly>, Option<String>) {
         let (mut tallies, demand) = (tallies(run, start_of(flows)), demand(flows));
-        let has_detour = tallies.iter().any(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
+        let detour = tallies.iter().find(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
+        let detour = detour.map(|(effect, _)| effect.words.clone());
         let mut anomalies = vec![];
         for (effect, law) in self.all() {
             let tally = tallies.entry(effect.clone()).or_default();
@@ -156,14 +157,11 @@ impl Laws {
                 anomalies.extend(law.repetition(effect, tally, &demand));
             }
         }
-        if !has_detour {
+        if detour.is_none() {
             let failed = demand.iter().filter(|(_, it)| it.sent > it.succeeded);
             anomalies.extend(failed.filter_map(|(request, _)| self.partial(request, &tallies)));
         }
-        (
-            anomalies.into_iter().map(|it| Anomaly { is_reliable: it.is_reliable && !has_detour, ..it }).collect(),
-            has_detour,
-        )
+        (anomalies, detour)
     }
 
     /// Finds two effects that only this `request` has, of which one has occurred for more requests than the other.

@@ -112,9 +112,14 @@ impl Auditor {
             anomalies.extend(recovery::of_flow(flow, other, run.listing.observations.calm_since, audit));
             anomalies.extend(readings::compare(flow, other, has_clock_fault));
         }
-        let (of_effects, may_have_compensated) = usual.laws.check(run, &flows);
-        for partial in anomalies.iter_mut().filter(|it| it.id == PARTIAL_EFFECT) {
-            partial.is_reliable &= !may_have_compensated;
+        let (mut of_effects, detour) = usual.laws.check(run, &flows);
+        if let Some(detour) = detour {
+            let partial = anomalies.iter_mut().filter(|it| it.id == PARTIAL_EFFECT);
+            for anomaly in partial.chain(&mut of_effects).filter(|it| it.is_reliable) {
+                anomaly.is_reliable = false;
+                anomaly.what +=
+                    &format!("\nthat is a bug unless `{detour}`, which no undisturbed run has, makes up for it");
+            }
         }
         anomalies.extend(of_effects);
         // The others mostly follow from the gravest one.

@@ -68,6 +68,15 @@ impl<'a> Stages<'a> {
         self.usual.steps[..steps].iter().rposition(|step| !step.is_read)
     }
 
+    /// Returns whether a write changes the reply to a `read`, or makes that possible.
+    fn changes(&self, write: usize, read: usize) -> bool {
+        let [before, after] = [write, write + 1].map(|steps| self.after(steps).map(|readings| readings.get(&read)));
+        match (before, after) {
+            (Some(before), Some(Some(after))) => before.is_none_or(|before| !self.are_alike(read, before, after)),
+            _ => false,
+        }
+    }
+
     fn judge(&self, pass: &Pass) -> Option<Anomaly> {
         let (done, fits) = (pass.acknowledged(), |steps: usize| self.difference(&pass.readings, steps).is_none());
         let Some((read, contrast)) = self.difference(&pass.readings, done).filter(|_| !fits(pass.sent.len())) else {
@@ -80,7 +89,7 @@ impl<'a> Stages<'a> {
         if has_failed_write && !is_gone && !(0..done).filter(has_reads).any(fits) {
             return Some(self.half_done(pass, &contrast, true));
         }
-        let write = self.last_write(done);
+        let write = (0..done).rfind(|step| self.changes(*step, read)).or(self.last_write(done));
         let history =
             write.map(|it| format!("`{}` succeeded at {}, but ", self.usual.steps[it].words, pass.sent[it].end));
         let (ours, usual) = (&pass.readings[&read], &self.after(done)?[&read]);
@@ -124,10 +133,7 @@ impl<'a> Stages<'a> {
 /// Returns whether some read of an undisturbed flow changes with this `step`, or becomes possible by it.
 pub(super) fn shows_effect(usual: &Flow, step: usize) -> bool {
     let stages = Stages::of(usual, 0);
-    stages.after(step).zip(stages.after(step + 1)).is_some_and(|(before, after)| {
-        stages.difference(after, step).is_some()
-            || stages.stable.iter().any(|it| after.contains_key(it) && !before.contains_key(it))
-    })
+    stages.stable.iter().any(|read| stages.changes(step, *read))
 }
 
 /// Finds the passes whose data is not that after their acknowledged steps, with or without the whole of a failed one.
