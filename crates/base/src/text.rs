@@ -1,4 +1,4 @@
-//! Words for reports: counts, and shortened texts.
+//! Words for reports: counts, and shortened or cleaned texts.
 
 /// Returns a number with its noun, such as `1 run` or `2 runs`.
 pub fn counted(count: impl std::fmt::Display, noun: &str) -> String {
@@ -12,6 +12,19 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }
+}
+
+/// Removes the sequences that choose a terminal's colours, which many loggers also write to a pipe.
+pub fn without_colours(text: &str) -> String {
+    const START: &str = "\u{1b}[";
+    let mut parts = text.split(START);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |plain, part| {
+        match part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix('m') {
+            Some(rest) => plain + rest,
+            None => plain + START + part,
+        }
+    })
 }
 
 /// Returns whether a line of output is a frame of a stack, as Java, JavaScript and .NET print it, after `frames_max` others.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::packet::Packet;
 use super::race::step_of;
 use super::words::payload;
-use tumult_base::{Seed, Signal, Time};
+use tumult_base::{Seed, Signal, Time, without_colours};
 use tumult_journal::Phase;
 use tumult_kernel::net::DropReasonInternals as _;
 use tumult_kernel::trace::{Kind, Log, Mark, Record, RecordInternals as _, Recording, RecordingInternals as _};
@@ -292,7 +292,10 @@ impl RunView<'_> {
             Kind::Overlay => ("", format!("network overlay {} {}", r.a, if r.b == 1 { "begins" } else { "ends" })),
             Kind::Panic => (own, format!("{} panics: {}", label(r.a_low()), text())),
             Kind::Segment => ("", format!("segment {}", segment(r.a, r.b))),
-            Kind::Output => (own, format!("{} \"{}\"", if r.b == 1 { "prints" } else { "prints to stderr" }, text())),
+            Kind::Output => (
+                own,
+                format!("{} \"{}\"", if r.b == 1 { "prints" } else { "prints to stderr" }, without_colours(&text())),
+            ),
             Kind::Note => (own, format!("notes \"{}\"", text())),
             Kind::Site => {
                 let site = site_of_hash(r.b).map_or_else(|| text().into_owned(), ToString::to_string);

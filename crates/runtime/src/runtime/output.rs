@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::tracebacks::{self, Printed};
-use tumult_base::{Time, shortened};
+use tumult_base::{Time, shortened, without_colours};
 
 /// Number of lines that a crash or a hang shows.
 const LAST_LINES: usize = 8;
@@ -93,9 +93,9 @@ pub(super) fn relevant(output: &VecDeque<Line>, since: Time) -> Vec<Line> {
     warnings.into_iter().rev().chain(recent).map(with_place).collect()
 }
 
-/// Shortens a line, and replaces the characters that would control a terminal.
+/// Shortens a line without its colours, and replaces the characters that would control a terminal.
 pub(super) fn cut(line: &str) -> String {
-    shortened(line.trim_end(), LINE_LEN_MAX).replace(char::is_control, " ")
+    shortened(without_colours(line).trim_end(), LINE_LEN_MAX).replace(char::is_control, " ")
 }
 
 #[cfg(test)]
@@ -127,6 +127,11 @@ mod tests {
         assert_eq!(before_more(&statement)[0], "Error: exists");
         assert_eq!(before_more(&["  not ok 2 - adds"])[0], "  not ok 2 - adds");
         assert_eq!(before_more(&["not ok 2 # SKIP"]), ["  more"; LAST_LINES]);
+    }
+
+    #[test]
+    fn line_loses_its_colours_and_cannot_control_a_terminal() {
+        assert_eq!(cut("\u{1b}[1;32mINFO\u{1b}[0m ready\u{1b}[2Jmore\u{1b}[m"), "INFO ready [2Jmore");
     }
 
     #[test]

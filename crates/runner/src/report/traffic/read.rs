@@ -7,6 +7,7 @@ use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, Part, fixe
 use crate::protocols::{Connection, connections};
 use crate::report::RunView;
 use crate::report::words::payload;
+use tumult_base::without_colours;
 use tumult_kernel::trace::{Effects, Kind, Record, Recording};
 use tumult_kernel::world::ProcessEvent::{AskedToEnd, Paused, Resumed, Signalled};
 use tumult_runtime::runtime::tracebacks;
@@ -152,7 +153,7 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
 fn output(recording: &Recording) -> Vec<Message> {
     let mut machines: BTreeMap<u32, Vec<_>> = BTreeMap::new();
     for (event, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Output && !r.bytes.is_empty()) {
-        machines.entry(r.a_high()).or_default().push((event, r.at, String::from_utf8_lossy(r.bytes)));
+        machines.entry(r.a_high()).or_default().push((event, r.at, without_colours(&String::from_utf8_lossy(r.bytes))));
     }
     let mut all = vec![];
     for (from, lines) in machines {
