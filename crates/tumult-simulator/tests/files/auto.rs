@@ -107,6 +107,12 @@ fn rows_are_counted_without_a_read() {
 }
 
 #[test]
+fn backfill_is_not_expected_of_each_run() {
+    let text = changed(&races::file("order/{n}", "backfill"), "search = 'races'", "spare = ['db', 'web']");
+    assert_clean(&search(&text, &[("TUMULT_FOCUS", "COMMIT")]));
+}
+
+#[test]
 fn call_that_fails_after_its_work_leaves_nothing_half_done() {
     let text = changed(&races::file("order/{n}", "deadline"), "search = 'races'", "spare = ['db', 'web', 'front']");
     let text = changed(&text, "http://web", "http://front") + &races::machine("'front'", "relay") + "ready.port = 8000";

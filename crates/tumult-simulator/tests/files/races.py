@@ -135,7 +135,18 @@ def work(db: Database, _: str) -> None:
         db(f"DELETE FROM jobs WHERE name = '{name}'")
 
 
+def backfill() -> None:
+    """Copies all jobs once the clients are done, unless the database has failed."""
+    while not request_times or time.monotonic() < request_times[-1] + 1:
+        time.sleep(0.1)
+    if not outages:
+        Database()("INSERT INTO users SELECT name FROM jobs")
+
+
 def seed(db: Database, _: str) -> None:
+    if "postpone" in OPTIONS and db("SELECT pg_try_advisory_xact_lock(1)") == ["f"]:
+        db("INSERT INTO jobs VALUES ('1')")
+        return
     db("SELECT pg_advisory_xact_lock(1)" if LOCK else "SELECT 1")
     if not db("SELECT name FROM users"):
         db("INSERT INTO users VALUES ('admin')")
@@ -143,6 +154,8 @@ def seed(db: Database, _: str) -> None:
 
 CODES = (n * 7919 % 900_000 + 100_000 for n in range(1, 10_000))
 pool: list[Database] = []
+request_times: list[float] = []
+outages: list[OSError] = []
 
 
 def handle(name: str, argument: str = "") -> tuple[int, str]:
@@ -177,7 +190,8 @@ def log_error() -> None:
 def handle_despite_faults(name: str, argument: str = "") -> tuple[int, str]:
     try:
         return handle(name, argument)
-    except OSError:
+    except OSError as error:
+        outages.append(error)
         pool.clear()
         if "log" in OPTIONS:
             _thread.start_new_thread(log_error, ())
@@ -199,6 +213,7 @@ def relay(request: str) -> tuple[int, str]:
 def answer(descriptor: int) -> None:
     if request := os.read(descriptor, 4096).decode():
         begun, path = time.monotonic(), request.split()[1].split("/")[1:]
+        request_times.append(begun)
         status, body = relay(request) if "relay" in OPTIONS else handle_despite_faults(*path)
         if "deadline" in OPTIONS and time.monotonic() > begun + 0.3:
             status = 504
@@ -209,6 +224,8 @@ def answer(descriptor: int) -> None:
 if "seed" in OPTIONS:
     handle("seed")
     assert "picky" not in OPTIONS or len(pool[0]("SELECT name FROM users")) == 1
+if "backfill" in OPTIONS:
+    _thread.start_new_thread(backfill, ())
 while "worker" in OPTIONS:
     handle("work")
     time.sleep(0.2 + os.urandom(1)[0] / 2000)

@@ -133,6 +133,8 @@ fn two_instances_start_together() {
         search(&file("duty", options)).assert_finding("EXTRA_ROW", "race web with instance");
     }
     assert_search("duty", "seed lock", "");
+    let behind = search(&file("duty", "seed postpone"));
+    assert!(behind.code == 0 && behind.report.contains("`jobs` has 1 row instead of 0"), "{}", behind.report);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use tumult_scenario::sim::RunOutcome;
 
 /// The commands of Redis that add work to a queue. Its other keys may be a cache.
 const ENQUEUING: [&str; 3] = ["LPUSH", "RPUSH", "XADD"];
-/// Number of requests from which a proportion of background work is no coincidence.
+/// Number of requests, and of commits or calls, from which a proportion of background work is no coincidence.
 const SAMPLE_MIN: u64 = 3;
 
 /// A kind of effect.
@@ -116,7 +116,9 @@ impl Laws {
             let proportional = demand.iter().filter(|(_, it)| it.succeeded >= SAMPLE_MIN && total % it.succeeded == 0);
             let proportional = proportional.map(|(words, it)| Shares::from([(words.clone(), total / it.succeeded)]));
             let explanations = if is_synchronous { vec![within] } else { proportional.collect() };
-            let is_of_background = effect.class != Class::Change && !is_of_reads(&usual, flows);
+            // A backfill also writes a row for each request, but only once.
+            let recurs = usual.confirmed.len() as u64 >= SAMPLE_MIN;
+            let is_of_background = recurs && effect.class != Class::Change && !is_of_reads(&usual, flows);
             let holds = total > 0 && !explanations.is_empty() && (is_synchronous || is_of_background);
             (effect, holds.then_some(Law { explanations, is_synchronous, usual }))
         };

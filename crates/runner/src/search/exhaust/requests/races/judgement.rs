@@ -169,8 +169,10 @@ impl Judgement<'_> {
             let is_word = |it: &str| it.len() > 3 && (it[1..] == it[1..].to_lowercase() || it == it.to_uppercase());
             ours.values(field).keys().flat_map(|value| fixed_words(value)).any(|it| is_word(it) && !usual.contains(it))
         };
-        ours.count(&rows) > self.serial[0].state.count(&rows)
-            && ours.fields().filter(|it| it.collection == rows.collection && !self.noise.contains(it)).any(has_new_word)
+        let mut fields = ours.fields().filter(|it| it.collection == rows.collection && !self.noise.contains(it));
+        // A table that each start leaves empty holds work that is still to be done.
+        let is_backlog = self.script.is_of_start() && self.serial.iter().all(|other| other.state.count(&rows) == 0);
+        ours.count(&rows) > self.serial[0].state.count(&rows) && (is_backlog || fields.any(has_new_word))
     }
 
     /// Returns whether `one` state may differ from the `other` only because a cache has dropped a key.
