@@ -114,11 +114,11 @@ impl Auditor {
         }
         let (mut of_effects, detour) = usual.laws.check(run, &flows);
         if let Some(detour) = detour {
+            let excuse = format!("\nthat is a bug unless `{detour}`, which no undisturbed run has, makes up for it");
             let partial = anomalies.iter_mut().filter(|it| it.id == PARTIAL_EFFECT);
             for anomaly in partial.chain(&mut of_effects).filter(|it| it.is_reliable) {
                 anomaly.is_reliable = false;
-                anomaly.what +=
-                    &format!("\nthat is a bug unless `{detour}`, which no undisturbed run has, makes up for it");
+                anomaly.what += &excuse;
             }
         }
         anomalies.extend(of_effects);
