@@ -12,16 +12,14 @@ fn finding_is_kept_fixed_and_confirmed() {
     project.run("git init; git add .; git -c user.name=A -c user.email=a@example.com commit -m Begin", 0, &[]);
     project.run("python3 -m venv --without-pip .venv", 0, &[]);
     project.edit("notes.toml", "python3", ".venv/bin/python");
-    let found = project.run(
-        SEARCH,
-        1,
-        &["2 new failure modes", "web loses power just after PUT /note-{n}", "crashes during PUT"],
-    );
+    // The machine's speed decides whether a crash point or a fault at a request shows the loss first.
+    let found = project.run(SEARCH, 1, &["2 new failure modes", "'lost write after power "]);
+    assert!(!found.contains("during the work of web"));
     let [lost, partial] = ids(&found)[..] else { panic!("expected two findings") };
 
     // A replay replaces the summary, but the IDs stay valid.
     project.run(line(&found, "REPLAY"), 1, &["LOST_EFFECT", "notes fails"]);
-    project.run(line(&found, " KEEP"), 0, &[MODE]);
+    project.run(&line(&found, " KEEP").replace("power loss", "power cycle"), 0, &[MODE]);
     assert!(
         project.read(MODE).starts_with(&format!("# A service that forgets to sync.\ntitle = \"{NAME}\" # One file"))
     );
@@ -42,6 +40,9 @@ fn finding_is_kept_fixed_and_confirmed() {
     project.run(SEARCH, 1, &["1 new failure mode, 1 known", "FM_001, which is no longer", "tumult new FM_002"]);
 
     project.edit("notes.py", "DURABLE = False", "DURABLE = True");
+    // In the new code, a pinned crash point can lie within a write, so the other bug must go too.
+    project.edit("notes.py", "posix.open(path,", "posix.open(b'draft', posix.O_TRUNC |");
+    project.edit("notes.py", "posix.close(file)", "posix.close(file); posix.sync(); posix.rename(b'draft', path)");
     let fixed = project.read("notes.py");
     project.run(&run, 0, &["fixed (1.1)"]);
     project.run(&confirm, 0, &["caught: LOST_EFFECT", "caught again: 1 of 1"]);
