@@ -9,6 +9,7 @@ mod effects;
 pub(in crate::search::exhaust) mod flows;
 mod readings;
 mod recovery;
+mod tallies;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
