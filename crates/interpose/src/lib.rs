@@ -44,7 +44,7 @@ pub use linux::image::{
 };
 #[cfg(answers_libc)]
 pub use linux::{
-    FloatEnvironment, Hosting, Interruption, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, audit,
+    FloatEnvironment, Hosting, Interruption, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, arch, audit,
     check_each, errno, forbid_in_handler, heap_is_from_glibc, hosting, in_handler, pthread_create, reals as real,
     verify_malloc,
 };
@@ -153,6 +153,6 @@ pub fn has_only_executables() -> bool {
 /// Skips the preparations for in-process programs, which take as long as several short runs and make each fork slower.
 pub fn simulate_only_executables() {
     HAS_ONLY_EXECUTABLES.store(true, Ordering::Relaxed);
-    #[cfg(all(answers_libc, target_arch = "x86_64"))]
+    #[cfg(answers_libc)]
     atomics::omit_stubs();
 }

@@ -52,10 +52,11 @@ unsafe extern "C" fn search(info: *mut dl_phdr_info, _size: usize, mark: *mut c_
         let headers = std::slice::from_raw_parts(info.dlpi_phdr, info.dlpi_phnum.into());
         (*mark.cast::<usize>(), info.dlpi_addr as usize, headers)
     };
+    let page = crate::arch::page_size();
     let relocated: Vec<_> = segments(headers, libc::PT_GNU_RELRO, base).collect();
     for (from, to) in segments(headers, libc::PT_LOAD, base) {
         for at in (from.next_multiple_of(8)..to.saturating_sub(7)).step_by(8) {
-            if relocated.iter().any(|(from, to)| (*from & !0xfff..to.next_multiple_of(0x1000)).contains(&at)) {
+            if relocated.iter().any(|(from, to)| (from / page * page..to.next_multiple_of(page)).contains(&at)) {
                 continue;
             }
             // SAFETY: the address is in a writable segment, which stays mapped while the program runs. Other threads

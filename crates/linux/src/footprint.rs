@@ -7,8 +7,8 @@
 
 use std::cell::Cell;
 
+use super::arch::traps;
 use super::calls::stdio;
-use super::traps;
 use tumult_interpose as interpose;
 use tumult_runtime::runtime::hook;
 

@@ -18,10 +18,7 @@ impl KnownStacks {
         let stack = known.iter().find(|(returns, _)| returns.are_unchanged()).map(|(_, stack)| Rc::clone(stack));
         stack.unwrap_or_else(|| {
             let stack = Rc::new(Backtrace::force_capture());
-            // On other processors, a stack is never recognised again.
-            if cfg!(target_arch = "x86_64") {
-                known.push((ReturnAddresses::beyond(depth), Rc::clone(&stack)));
-            }
+            known.push((ReturnAddresses::beyond(depth), Rc::clone(&stack)));
             stack
         })
     }

@@ -34,6 +34,7 @@
 //! - [`calls`]: the table of system calls, their handlers, and the other functions of libc
 //! - [`remote`]: programs in another address space, whose calls are made by proxy threads
 //! - [`inspection`]: their crashes and their output, for reports
+//! - [`arch`]: assembly and traps, for each processor
 //! - [`memory`]: typed addresses, through which handlers reach the memory of the caller
 //!
 //! `docs/reference/calls.md` lists the functions.
@@ -46,6 +47,7 @@
 
 mod address;
 mod allocator;
+mod arch;
 mod awaits;
 mod busy;
 mod calls;
@@ -83,7 +85,6 @@ pub mod steps;
 mod streams;
 mod termination;
 mod thread;
-mod traps;
 pub mod undo;
 mod wait;
 mod wakers;

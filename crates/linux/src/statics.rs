@@ -28,7 +28,7 @@ pub fn allows_own_statics() -> bool {
 /// The statics of one process.
 #[derive(Debug)]
 pub(super) struct Statics {
-    image: Image,
+    pub(super) image: Image,
     /// Keys of thread-locals that the incarnation has created.
     keys: RefCell<Vec<pthread_key_t>>,
     /// The arguments after the path, and the list of all their addresses, to which the incarnation keeps pointers.
@@ -79,12 +79,6 @@ impl Statics {
     /// Returns whether an address is in the code or the data of the process. Shared libraries are not.
     pub(super) fn contains(&self, address: usize) -> bool {
         self.image.contains(address)
-    }
-
-    /// Converts an address in the original to that in the image of the process.
-    #[cfg(target_arch = "x86_64")]
-    pub(super) fn at(&self, original: usize) -> usize {
-        self.image.at(original as *const u8).addr()
     }
 
     /// Notes a key that the program has created. It keeps such keys in statics and never deletes them, but libc has only

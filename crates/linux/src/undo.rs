@@ -5,14 +5,14 @@
 //! isolated runs are prepared and audited, so a run is the same whether or not its process has made others before.
 
 use super::thread::spares;
-use super::{files, traps};
+use super::{arch::traps, files};
 use tumult_interpose::{self as interpose, ReusableThread};
 
 pub use traps::{audit, can_be_undone};
 
 /// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
 pub fn is_possible() -> bool {
-    cfg!(target_arch = "x86_64") && ReusableThread::is_supported() && interpose::heap_is_from_glibc()
+    traps::CAN_AUDIT && ReusableThread::is_supported() && interpose::heap_is_from_glibc()
 }
 
 /// Prepares this process, after it has run a minimal program.

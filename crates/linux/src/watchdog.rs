@@ -14,8 +14,8 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicPtr, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use super::arch::traps;
 use super::thread::Thread;
-use super::traps;
 use tumult_interpose::{audit, fork, real};
 use tumult_runtime::runtime::busy_thread::{self, INTERVAL_MS, limits, spent_ms};
 use tumult_runtime::runtime::{isolation, with};

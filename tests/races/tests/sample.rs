@@ -1,6 +1,6 @@
 //! A sample of the benchmark: each race is found, and no twin fails.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::time::Duration;
 

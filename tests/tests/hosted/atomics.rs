@@ -1,7 +1,5 @@
 //! Threads also switch at atomic operations.
 
-#![cfg(target_arch = "x86_64")]
-
 use std::hint::{black_box, spin_loop};
 use std::io::Read as _;
 use std::net::{TcpListener, TcpStream};

@@ -132,7 +132,6 @@ fn report_names_the_line_that_took_a_mutex_of_libc() {
     assert!(holders.iter().all(|(_, code)| code.contains("pthread_mutex_lock")), "{report}");
 }
 
-#[cfg(target_arch = "x86_64")]
 #[test]
 fn report_names_the_last_holder_of_a_mutex_of_std() {
     let report = report("mutex of std", || {
@@ -144,7 +143,6 @@ fn report_names_the_last_holder_of_a_mutex_of_std() {
     assert_eq!(holders(&report), [("main thread", "let _held = lock.lock();")], "{report}");
 }
 
-#[cfg(target_arch = "x86_64")]
 #[test]
 fn report_names_the_writer_of_a_lock_of_std_but_no_reader() {
     let written = report("written", || {

@@ -103,7 +103,6 @@ fn is_stale_only_with_stalls(read_twice: fn(&AtomicU32) -> (u32, u32), moment: &
 }
 
 #[test]
-#[cfg(target_arch = "x86_64")]
 fn thread_stalls_between_two_atomic_operations() {
     is_stale_only_with_stalls(
         |counter| (counter.fetch_add(1, SeqCst), counter.fetch_add(1, SeqCst)),

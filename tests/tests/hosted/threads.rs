@@ -262,6 +262,7 @@ fn spin_until(flag: &AtomicU32, wanted: u32) {
 }
 
 #[test]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "only x86-64 suspends a loop without calls")]
 fn spinning_thread_lets_other_threads_run() {
     let spins = || {
         let flag = Arc::new(AtomicU32::new(0));

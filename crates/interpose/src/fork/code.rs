@@ -116,7 +116,7 @@ fn is_constant(mapping: &Mapping<'_>) -> bool {
 }
 
 /// Returns the size of a page.
-pub(crate) fn page_size() -> usize {
+pub fn page_size() -> usize {
     // SAFETY: `getauxval` only reads the vector that the kernel passed to the program.
     unsafe { libc::getauxval(libc::AT_PAGESZ) as usize }
 }

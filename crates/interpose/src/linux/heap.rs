@@ -72,6 +72,7 @@ pub(super) fn file_of(function: *const c_void) -> Option<*mut c_void> {
 #[inline(never)]
 unsafe fn have_header(blocks: [*const c_void; BLOCKS], length: usize) -> bool {
     const FLAGS: usize = 7;
+    /// The size of each page is a multiple of this.
     const PAGE: usize = 4096;
     blocks.into_iter().find(|block| block.addr() % PAGE >= 8).is_some_and(|block| {
         // SAFETY: the word is in the same page as the block.

@@ -9,7 +9,7 @@ use std::ptr;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use super::{Interruption, in_handler, reals as real};
+use super::{Interruption, arch, in_handler, reals as real};
 use crate::for_each_mapping;
 
 /// By default, this signal is ignored.
@@ -102,11 +102,7 @@ pub fn libc_code() -> &'static [(usize, usize)] {
 /// Returns the address at which the thread was interrupted.
 fn interrupted_at(context: *mut c_void) -> usize {
     // SAFETY: the kernel passes a valid pointer to a handler.
-    let machine = unsafe { &(*context.cast::<libc::ucontext_t>()).uc_mcontext };
-    #[cfg(target_arch = "x86_64")]
-    return machine.gregs[libc::REG_RIP as usize] as usize;
-    #[cfg(target_arch = "aarch64")]
-    return machine.pc as usize;
+    arch::program_counter(unsafe { &(*context.cast::<libc::ucontext_t>()).uc_mcontext })
 }
 
 /// # Safety

@@ -1,5 +1,6 @@
 //! Definitions of libc's functions, one group per file, and a check that the program uses them.
 
+pub mod arch;
 pub mod audit;
 mod clock;
 mod device;
@@ -29,9 +30,7 @@ use tumult_base::{Error, Kind};
 
 /// Real libc functions on which the threads of unmodified programs are built.
 pub mod reals {
-    #[cfg(target_arch = "x86_64")]
-    pub use super::interrupt::INTERRUPT;
-    pub use super::interrupt::{OnInterrupt, call_on, libc_code, without_interrupts};
+    pub use super::interrupt::{INTERRUPT, OnInterrupt, call_on, libc_code, without_interrupts};
     pub use super::objects::executable_object;
     pub use super::pthread::sigaction;
     pub use super::pthread::{

@@ -6,7 +6,7 @@ use libc::{clockid_t, timespec};
 
 use super::super::hook::{self, Hooks};
 use super::real::Real;
-use super::{clock, device, entropy, errno, futex, sleep};
+use super::{arch, clock, device, entropy, errno, futex, sleep};
 use crate::in_original;
 
 type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
@@ -82,8 +82,7 @@ unsafe fn answer_native(hooks: &Hooks, number: c_long, [a, b, c, d, ..]: [usize;
             libc::SYS_getrandom => entropy::getrandom(a as _, b, c as c_uint) as c_long,
             libc::SYS_clock_gettime => clock::clock_gettime(a as clockid_t, b as _).into(),
             libc::SYS_gettimeofday => clock::gettimeofday(a as _, b as _).into(),
-            #[cfg(target_arch = "x86_64")]
-            libc::SYS_time => clock::time(a as _),
+            _ if Some(number) == arch::SYS_TIME => clock::time(a as _),
             libc::SYS_read => device::read(a as c_int, b as _, c) as c_long,
             libc::SYS_readv => device::readv(a as c_int, b as _, c as c_int) as c_long,
             libc::SYS_nanosleep => sleep::nanosleep(a as _, b as _).into(),
@@ -106,7 +105,7 @@ mod tests {
     use libc::{c_long, timespec, timeval};
 
     use super::super::super::testing::{set_entropy, set_monotonic, set_realtime, simulated, take_sleeps};
-    use crate::linux::errno;
+    use crate::linux::{arch, errno};
 
     fn getrandom() -> (c_long, [u8; 4]) {
         let mut bytes = [0_u8; 4];
@@ -143,8 +142,9 @@ mod tests {
         simulated(|| unsafe {
             assert_eq!(libc::syscall(libc::SYS_gettimeofday, &raw mut now, ptr::null_mut::<u8>()), 0);
             assert_eq!(libc::syscall(libc::SYS_read, fd, bytes.as_mut_ptr(), 2_usize), 2);
-            #[cfg(target_arch = "x86_64")]
-            assert_eq!(libc::syscall(libc::SYS_time, ptr::null_mut::<i64>()), 9);
+            if let Some(time) = arch::SYS_TIME {
+                assert_eq!(libc::syscall(time, ptr::null_mut::<i64>()), 9);
+            }
         });
         assert_eq!((now.tv_sec, now.tv_usec, bytes), (9, 1, [5, 6]));
     }

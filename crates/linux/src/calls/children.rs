@@ -140,7 +140,6 @@ pub(super) fn getpgid(me: &Thread, pid: pid_t) -> Result<pid_t, Errno> {
     Ok(process_of(me, pid)?.family.group.get())
 }
 
-#[cfg(target_arch = "x86_64")]
 pub(super) fn getpgrp(me: &Thread) -> Result<pid_t, Errno> {
     getpgid(me, 0)
 }

@@ -61,6 +61,12 @@ macro_rules! table {
             }
         )*)*
 
+        // The handler of another processor's system call is no dead code.
+        $($($(
+            #[cfg(not(target_arch = $architecture))]
+            const _: $crate::calls::handler::Handler = $crate::calls::handler::handler!($handler);
+        )?)?)*
+
         /// Returns the exported functions of this table.
         pub(in crate::calls) fn defined() -> Vec<$crate::calls::entry::Definition> {
             vec![$($(($crate::calls::entry::c_name!($name), $name as *const std::ffi::c_void),)*)*]

@@ -7,7 +7,6 @@ use crate::errno::Errno;
 use crate::objects::eventfd::EventFd;
 use crate::thread::Thread;
 
-#[cfg(target_arch = "x86_64")]
 pub(super) fn eventfd(me: &Thread, count: c_uint) -> Result<c_int, Errno> {
     eventfd2(me, count, 0)
 }

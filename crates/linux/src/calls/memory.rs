@@ -2,8 +2,8 @@
 
 use std::ffi::c_int;
 
+use crate::arch::page_size;
 use crate::errno::Errno;
-use crate::files::PAGE;
 use crate::memory::{Pages, Ptr};
 use crate::thread::Thread;
 
@@ -25,9 +25,9 @@ pub(super) fn madvise(me: &Thread, address: usize, len: usize, advice: c_int) ->
 
 /// Reports each mapped page as resident.
 pub(super) fn mincore(me: &Thread, address: usize, len: usize, into: Ptr<u8>) -> Result<(), Errno> {
-    len.checked_next_multiple_of(PAGE as usize).and_then(|len| address.checked_add(len)).ok_or(Errno(libc::ENOMEM))?;
+    len.checked_next_multiple_of(page_size()).and_then(|len| address.checked_add(len)).ok_or(Errno(libc::ENOMEM))?;
     Pages { address, len }.sync(me, libc::MS_ASYNC)?;
-    into.write_slice(me, &vec![1; len.div_ceil(PAGE as usize)])
+    into.write_slice(me, &vec![1; len.div_ceil(page_size())])
 }
 
 /// Needs no barrier, because only one thread runs at a time. Command 0 returns the set of the others.

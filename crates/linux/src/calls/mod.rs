@@ -142,7 +142,7 @@ fn verify_assumptions() {
     Assumption::SpawnActions.verify(functions::spawn::has_known_layout());
     interpose::verify_malloc();
     interpose::verify_panics();
-    crate::traps::verify_assumptions();
+    crate::arch::traps::verify_assumptions();
 }
 
 /// Fails the run like [`refuse`] if `call` relies on an assumption about glibc that does not hold.

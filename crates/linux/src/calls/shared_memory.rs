@@ -8,8 +8,9 @@ use std::rc::Rc;
 use libc::{key_t, pid_t, shmid_ds};
 
 use super::files::{maps, read_path};
+use crate::arch::page_size;
 use crate::errno::Errno;
-use crate::files::{MemoryFile, PAGE, RealFile, Region, memory_file};
+use crate::files::{MemoryFile, RealFile, Region, memory_file};
 use crate::memory::{Pages, Ptr, zeroed};
 use crate::thread::Thread;
 
@@ -79,7 +80,7 @@ pub(super) fn shmget(me: &Thread, key: key_t, len: usize, flags: c_int) -> Resul
         None if has(libc::SHM_HUGETLB) => Err(Errno(libc::ENOMEM)),
         None => {
             let real = memory_file()?;
-            real.set_len((len as u64).next_multiple_of(PAGE))?;
+            real.set_len((len as u64).next_multiple_of(page_size() as u64))?;
             segments.last_id += 1;
             let (id, access, creator) = (segments.last_id, new_access(me, flags), me.process.pid());
             let memory = me.machine().files.maps.borrow_mut().next_anonymous();
@@ -91,12 +92,12 @@ pub(super) fn shmget(me: &Thread, key: key_t, len: usize, flags: c_int) -> Resul
 
 /// Maps a segment, and returns its address.
 pub(super) fn shmat(me: &Thread, id: c_int, address: usize, flags: c_int) -> Result<usize, Errno> {
-    let address = if flags & libc::SHM_RND == 0 { address } else { address - address % PAGE as usize };
+    let address = if flags & libc::SHM_RND == 0 { address } else { address - address % page_size() };
     let protection = libc::PROT_READ | if flags & libc::SHM_RDONLY == 0 { libc::PROT_WRITE } else { 0 };
     let placement = if address == 0 { 0 } else { libc::MAP_FIXED_NOREPLACE };
     with_segments(me, |segments| {
         let segment = segments.find(id)?;
-        let (len, file) = (segment.len.next_multiple_of(PAGE as usize), (segment.real.as_raw_fd(), 0));
+        let (len, file) = (segment.len.next_multiple_of(page_size()), (segment.real.as_raw_fd(), 0));
         let mapped = Pages { address, len }.map(me, protection, libc::MAP_SHARED | placement, Some(file));
         let address = mapped.map_err(|error| if error.0 == libc::EEXIST { Errno(libc::EINVAL) } else { error })?;
         let region = Region { owner: me.process.pid(), address, len, ino: segment.memory, offset: 0, can_sync: false };

@@ -228,7 +228,6 @@ pub(super) fn sigaltstack(me: &Thread, to: Ptr<stack_t>, before: Ptr<stack_t>) -
     before.cast().write_optional(me, was.filter(is_enabled).map_or([0, libc::SS_DISABLE as usize, 0], words))
 }
 
-#[cfg(target_arch = "x86_64")]
 pub(super) fn signalfd(me: &Thread, fd: c_int, set: Ptr<SignalSet>, set_size: usize) -> Result<c_int, Errno> {
     signalfd4(me, fd, set, set_size, 0)
 }

@@ -27,7 +27,6 @@ pub(super) fn gettimeofday(me: &Thread, into: Ptr<timeval>, zone: Ptr<[c_int; 2]
     zone.write_optional(me, [0, 0])
 }
 
-#[cfg(target_arch = "x86_64")]
 pub(super) fn time(me: &Thread, into: Ptr<i64>) -> Result<i64, Errno> {
     let seconds = now(libc::CLOCK_REALTIME)?.tv_sec;
     into.write_optional(me, seconds).map(|()| seconds)

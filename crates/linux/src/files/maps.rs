@@ -30,6 +30,7 @@ use tumult_kernel::disk::{Action, At, Fd};
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
 
+/// The unit in which data is copied. The size of a real page is a multiple of it.
 pub(crate) const PAGE: u64 = 4096;
 /// Maximum number of real files that a machine keeps open only for snapshots.
 const KEPT_MAX: usize = 16;

@@ -82,7 +82,7 @@ pub(crate) fn memory_file() -> Result<File, Errno> {
 /// Creates a real file for `len` bytes of shared anonymous memory.
 pub(crate) fn anonymous_file(len: u64) -> Option<File> {
     let file = create(c"tumult-zero", 0).ok()?;
-    file.set_len(len.checked_next_multiple_of(super::PAGE)?).ok().map(|()| file)
+    file.set_len(len.checked_next_multiple_of(crate::arch::page_size() as u64)?).ok().map(|()| file)
 }
 
 fn create(name: &CStr, flags: c_uint) -> Result<File, Errno> {

@@ -11,11 +11,9 @@
 mod odds;
 mod suspended;
 mod tasks;
-mod watch;
+pub(crate) mod watch;
 
 pub(crate) use suspended::{Name, Suspensions};
-#[cfg(target_arch = "x86_64")]
-pub(crate) use watch::end_watch;
 pub(crate) use watch::{Watch, after_call, after_wait, before_call, call_function};
 
 use std::sync::atomic::{AtomicBool, Ordering};

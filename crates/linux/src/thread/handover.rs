@@ -2,13 +2,13 @@
 //!
 //! `switch` runs all hosted threads on one kernel thread and takes about 30 ns for a switch and back. `futex` runs each
 //! hosted thread on its own kernel thread while the others sleep. It takes some microseconds, but needs no assembly and
-//! works with debuggers and valgrind. `TUMULT_HANDOVER=futex` selects the second way; it is the default on
-//! architectures where `switch` has not been tested.
+//! works with debuggers and valgrind. `TUMULT_HANDOVER=futex` selects the second way.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::switch::{self, Context};
+use super::Context;
+use crate::arch;
 use tumult_interpose::{self as interpose, real};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,9 +23,8 @@ fn method() -> Method {
         #[expect(clippy::disallowed_methods, reason = "a run cannot observe which way is used")]
         let asked = interpose::outside(|| std::env::var("TUMULT_HANDOVER"));
         match asked.as_deref().unwrap_or_default().trim() {
-            "" if cfg!(target_arch = "x86_64") => Method::Switch,
-            "" | "futex" => Method::Futex,
-            "switch" => Method::Switch,
+            "" | "switch" => Method::Switch,
+            "futex" => Method::Futex,
             other => panic!("invalid value `{other}` of TUMULT_HANDOVER: expected `switch` or `futex`"),
         }
     })
@@ -48,7 +47,7 @@ pub(crate) fn is_by_futex() -> bool {
 pub(super) unsafe fn give(from: *const Context, to: *const Context) {
     match method() {
         // SAFETY: `to` is suspended, and with this method only `switch` and `park` suspend a thread.
-        Method::Switch => unsafe { switch::switch(from, to) },
+        Method::Switch => unsafe { arch::switch(from, to) },
         // SAFETY: both contexts stay at their addresses, and only their atomic words are used.
         Method::Futex => unsafe {
             wake(&(*to).go, TURN);
@@ -66,7 +65,7 @@ pub(super) unsafe fn park(me: *const Context) {
         // SAFETY: the context exists until the thread is resumed. This kernel thread only sleeps, and needs no signal.
         Method::Switch => unsafe {
             real::block_signals();
-            switch::park(me);
+            arch::park(me);
         },
         // SAFETY: the context exists until the thread is resumed, and only its atomic words are used.
         Method::Futex => unsafe {

@@ -11,11 +11,11 @@
 //! program share may point into it. That is one reason to run each simulation in an OS process of its own. [`stacks`]
 //! keeps the memory small.
 
+mod context;
 mod handover;
 mod pthread;
 pub(super) mod spares;
 mod stacks;
-mod switch;
 mod turn;
 
 use std::any::Any;
@@ -25,7 +25,6 @@ use std::ffi::{CStr, c_void};
 use std::rc::Rc;
 
 use self::pthread::Origin;
-use self::switch::Context;
 use super::busy::{self, Polling};
 use super::machine::Machine;
 use super::ordinary;
@@ -40,6 +39,7 @@ use tumult_kernel::task::{TaskId, Waiter};
 use tumult_runtime::runtime::{self, Caught, Run};
 use tumult_runtime::task::spawn_in;
 
+pub(crate) use context::Context;
 pub(crate) use handover::is_by_futex;
 pub(crate) use stacks::GUARD;
 pub use turn::start_main;

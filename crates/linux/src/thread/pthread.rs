@@ -6,7 +6,8 @@ use std::rc::Rc;
 use super::spares::Spare;
 use super::stacks::Stack;
 use super::{ME, State, Thread, handover, me};
-use crate::{ordinary, races, signals, traps};
+use crate::arch::traps;
+use crate::{ordinary, races, signals};
 use tumult_interpose::{self as interpose, RobustList, ThreadEnd, fork::snapshot, hosting, real};
 use tumult_runtime::runtime::{self, take_panic};
 

@@ -11,8 +11,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 
 use libc::{pthread_attr_t, pthread_t};
 
+use super::Context;
 use super::stacks::{self, Stack};
-use super::switch::Context;
 use super::{State, Thread, handover};
 use tumult_interpose::{FloatEnvironment, RobustList, ThreadEnd, real};
 

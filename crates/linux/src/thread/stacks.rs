@@ -14,12 +14,12 @@ use std::sync::{Mutex, PoisonError};
 
 use libc::pthread_attr_t;
 
+use super::Context;
 use super::handover;
-use super::switch::Context;
 use tumult_interpose::audit;
 
 /// Size of a guard in bytes: the largest possible page size of the architecture.
-pub(crate) const GUARD: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 };
+pub(crate) const GUARD: usize = crate::arch::PAGE_SIZE_MAX;
 /// Number of stacks in one mapping. Untouched pages use no memory.
 const STACKS_PER_MAPPING: usize = 64;
 

@@ -194,7 +194,7 @@ fn stat_variants(dir: &Path, log: &mut Log) {
 
 fn versioned_stat_functions(dir: &Path, log: &mut Log) {
     /// The version of the `stat` structure.
-    const VERSION: c_int = 1;
+    const VERSION: c_int = if cfg!(target_arch = "x86_64") { 1 } else { 0 };
     fs::write(dir.join("file"), "hello").unwrap();
     let (path, file) = (c(&dir.join("file")), File::open(dir.join("file")).unwrap());
     // SAFETY: all zeros are valid values, and the paths and descriptors are valid.

@@ -29,7 +29,8 @@ cases![
     invalid_msync_calls_fail,
 ];
 
-const PAGE: usize = 4096;
+/// A multiple of the page size of each system.
+const PAGE: usize = 64 << 10;
 
 pub(super) fn open(path: &Path) -> File {
     OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path).unwrap()
@@ -37,7 +38,7 @@ pub(super) fn open(path: &Path) -> File {
 
 /// Creates a file of `count` pages, each filled with its number.
 fn pages(dir: &Path, count: u8) -> File {
-    let data: Vec<u8> = (1..=count).flat_map(|n| [n; PAGE]).collect();
+    let data: Vec<u8> = (1..=count).flat_map(|n| vec![n; PAGE]).collect();
     fs::write(dir.join("file"), data).unwrap();
     open(&dir.join("file"))
 }

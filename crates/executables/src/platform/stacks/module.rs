@@ -7,7 +7,8 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use addr2line::gimli::{self, Dwarf, EndianSlice};
 use object::LittleEndian as LE;
 use object::elf::{self, Sym64};
-use tumult_interpose::atomics::{Operation, operations_of};
+use tumult_interpose::arch::operations_of;
+use tumult_interpose::atomics::Operation;
 use tumult_interpose::elf::{ElfFile, Symbols};
 use tumult_runtime::runtime::{Origin, StackFrame, normal_form};
 

@@ -9,22 +9,13 @@ use std::os::unix::fs::FileExt as _;
 
 use libc::Elf64_Phdr;
 use object::elf::{self, FileHeader64, Sym64};
-#[cfg(target_arch = "aarch64")]
-use object::elf::{
-    R_AARCH64_ABS64 as R_ABS64, R_AARCH64_COPY as R_COPY, R_AARCH64_GLOB_DAT as R_GLOB_DAT,
-    R_AARCH64_JUMP_SLOT as R_JUMP_SLOT, R_AARCH64_RELATIVE as R_RELATIVE,
-};
-#[cfg(target_arch = "x86_64")]
-use object::elf::{
-    R_X86_64_64 as R_ABS64, R_X86_64_COPY as R_COPY, R_X86_64_GLOB_DAT as R_GLOB_DAT,
-    R_X86_64_JUMP_SLOT as R_JUMP_SLOT, R_X86_64_RELATIVE as R_RELATIVE,
-};
 use object::read::elf::RelrIterator;
 use object::{NativeEndian as NE, Pod, U64};
 
 use super::{counters, file};
 use crate::elf::Segment as FileSegment;
 use crate::fork::page_size;
+use crate::linux::arch::relocations::{R_ABS64, R_COPY, R_GLOB_DAT, R_JUMP_SLOT, R_RELATIVE};
 
 /// The tags of the compact table of relocations, which `object` lacks.
 const DT_RELRSZ: u32 = 35;

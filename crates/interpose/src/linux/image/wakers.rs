@@ -21,6 +21,7 @@ use super::executable::{Executable, load};
 use super::file;
 use super::original::{original_function, original_static};
 use crate::Assumption;
+use crate::linux::arch;
 
 /// Receives each use of a waker, before it takes effect.
 pub(crate) type Observer = fn(WakerCall);
@@ -200,43 +201,9 @@ extern "C" fn report(table: usize, function: usize, task: *const ()) -> usize {
 
 /// Reports an operation and jumps to the original function, which so finds the stack as deep as without the report. The
 /// depth decides at which atomic operations a thread is suspended.
-#[cfg(target_arch = "x86_64")]
 #[unsafe(naked)]
 unsafe extern "C" fn replacement<const TABLE: usize, const FUNCTION: usize>(task: *const ()) {
-    std::arch::naked_asm!(
-        ".cfi_startproc",
-        "push rdi",
-        ".cfi_adjust_cfa_offset 8",
-        "mov rdx, rdi",
-        "mov edi, {table}",
-        "mov esi, {function}",
-        "call {report}",
-        "pop rdi",
-        ".cfi_adjust_cfa_offset -8",
-        "jmp rax",
-        ".cfi_endproc",
-        table = const TABLE,
-        function = const FUNCTION,
-        report = sym report,
-    )
-}
-
-#[cfg(target_arch = "x86_64")]
-use {replacement as clone, replacement as end};
-
-#[cfg(not(target_arch = "x86_64"))]
-unsafe fn clone<const TABLE: usize, const FUNCTION: usize>(task: *const ()) -> RawWaker {
-    let original = report(TABLE, FUNCTION, task);
-    // SAFETY: the table's `clone` has this type, and gets the data of the waker that was used.
-    unsafe { std::mem::transmute::<usize, unsafe fn(*const ()) -> RawWaker>(original)(task) }
-}
-
-/// Calls or drops a waker.
-#[cfg(not(target_arch = "x86_64"))]
-unsafe fn end<const TABLE: usize, const FUNCTION: usize>(task: *const ()) {
-    let original = report(TABLE, FUNCTION, task);
-    // SAFETY: the table's other functions have this type, and get the data of the waker that was used.
-    unsafe { std::mem::transmute::<usize, unsafe fn(*const ())>(original)(task) }
+    arch::report_and_forward!(report, TABLE, FUNCTION)
 }
 
 /// Returns the functions that replace those of each table, with their positions. Further tables stay as they are.
@@ -244,10 +211,10 @@ fn replacements() -> impl Iterator<Item = [(usize, usize); 4]> {
     macro_rules! of_tables {
         ($($table:literal)*) => {
             [$([
-                (CLONE, clone::<$table, CLONE> as *const () as usize),
-                (WAKE, end::<$table, WAKE> as *const () as usize),
-                (WAKE_BY_REF, end::<$table, WAKE_BY_REF> as *const () as usize),
-                (DROP, end::<$table, DROP> as *const () as usize),
+                (CLONE, replacement::<$table, CLONE> as *const () as usize),
+                (WAKE, replacement::<$table, WAKE> as *const () as usize),
+                (WAKE_BY_REF, replacement::<$table, WAKE_BY_REF> as *const () as usize),
+                (DROP, replacement::<$table, DROP> as *const () as usize),
             ]),*]
         };
     }

@@ -79,7 +79,7 @@ fn cores_blocked_signals_and_rounding_do_not_reach_the_next_thread() {
         fn fegetround() -> c_int;
         fn fesetround(mode: c_int) -> c_int;
     }
-    const TOWARD_ZERO: c_int = if cfg!(target_arch = "x86_64") { 0xc00 } else { 0xc0_0000 };
+    use crate::linux::arch::ROUND_TOWARD_ZERO as TOWARD_ZERO;
     // SAFETY: the thread does nothing else.
     let change = || unsafe {
         let before = (thread::available_parallelism().unwrap(), Settings::here().blocked_signals, fegetround());

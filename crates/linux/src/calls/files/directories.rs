@@ -20,7 +20,6 @@ pub(crate) fn getdents64(me: &Thread, fd: c_int, into: Ptr<u8>, len: u32) -> Res
 }
 
 /// Behaves like `getdents64`, with the older format, which has the type at the end.
-#[cfg(target_arch = "x86_64")]
 pub(crate) fn getdents(me: &Thread, fd: c_int, into: Ptr<u8>, len: u32) -> Result<usize, Errno> {
     read_entries(me, fd, into, len, NAME_OFFSET - 1)
 }

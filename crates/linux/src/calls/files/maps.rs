@@ -7,8 +7,9 @@ use libc::off64_t;
 use tumult_kernel::disk::{Action, At};
 use tumult_runtime::disk::gate;
 
+use crate::arch::page_size;
 use crate::errno::Errno;
-use crate::files::{Device, MemoryFile, OpenFile, PAGE, RealFile, Region, anonymous_file, with_disk};
+use crate::files::{Device, MemoryFile, OpenFile, RealFile, Region, anonymous_file, with_disk};
 use crate::memory::{Pages, Ptr};
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
@@ -32,7 +33,7 @@ pub(crate) fn mmap(
     }
     let open = me.process.open_at(fd)?;
     let offset = u64::try_from(offset).map_err(|_| Errno(libc::EINVAL))?;
-    if len == 0 || !offset.is_multiple_of(PAGE) {
+    if len == 0 || !offset.is_multiple_of(page_size() as u64) {
         return Err(Errno(libc::EINVAL));
     }
     check_range(offset, len)?;
@@ -40,7 +41,7 @@ pub(crate) fn mmap(
         remove_if_fixed(me, pages, flags);
         let address = pages.map(me, protection, flags, Some((file.as_raw_fd(), offset)))?;
         if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
-            let (owner, len) = (me.process.pid(), len.next_multiple_of(PAGE as usize));
+            let (owner, len) = (me.process.pid(), len.next_multiple_of(page_size()));
             me.machine().files.maps.borrow_mut().add(Region { owner, address, len, ino, offset, can_sync: false });
             me.machine().files.maps.borrow_mut().keep_open(ino, file);
         }
@@ -71,7 +72,7 @@ pub(crate) fn mmap(
 /// Removes mappings. Data stored in shared ones is written to the file.
 pub(crate) fn munmap(me: &Thread, address: usize, len: usize) -> Result<(), Errno> {
     Pages { address, len }.unmap(me)?;
-    me.machine().files.maps.borrow_mut().remove(me.process.pid(), address, len.next_multiple_of(PAGE as usize));
+    me.machine().files.maps.borrow_mut().remove(me.process.pid(), address, len.next_multiple_of(page_size()));
     Ok(())
 }
 
@@ -96,7 +97,7 @@ pub(crate) fn mremap(
     let address = Pages { address: old, len: old_len }.remap(me, Pages { address: to, len }, flags)?;
     if let [region] = former.as_slice() {
         // `replace` does not release the file in between. Where the regions overlap, the new one remains.
-        maps.replace(old, old_len, Region { address, len: len.next_multiple_of(PAGE as usize), ..*region });
+        maps.replace(old, old_len, Region { address, len: len.next_multiple_of(page_size()), ..*region });
     }
     Ok(address)
 }
@@ -105,7 +106,7 @@ pub(crate) fn mremap(
 pub(crate) fn msync(me: &Thread, address: usize, len: usize, flags: c_int) -> Result<(), Errno> {
     if flags & !(libc::MS_SYNC | libc::MS_ASYNC | libc::MS_INVALIDATE) != 0
         || flags & (libc::MS_SYNC | libc::MS_ASYNC) == libc::MS_SYNC | libc::MS_ASYNC
-        || !(address as u64).is_multiple_of(PAGE)
+        || !(address as u64).is_multiple_of(page_size() as u64)
     {
         return Err(Errno(libc::EINVAL));
     }
@@ -136,7 +137,9 @@ fn check_range(offset: u64, len: usize) -> Result<(), Errno> {
     if len > ADDRESSES {
         return Err(Errno(libc::ENOMEM));
     }
-    i64::try_from((offset + len as u64).next_multiple_of(PAGE)).map(drop).map_err(|_| Errno(libc::EOVERFLOW))
+    i64::try_from((offset + len as u64).next_multiple_of(page_size() as u64))
+        .map(drop)
+        .map_err(|_| Errno(libc::EOVERFLOW))
 }
 
 /// Ends the shared mappings that a new one with `MAP_FIXED` replaces.
@@ -156,7 +159,7 @@ fn map_anonymous(me: &Thread, pages: Pages, protection: c_int, flags: c_int) -> 
     let address = pages.map(me, protection, flags & !libc::MAP_ANONYMOUS, file)?;
     if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
         let mut maps = me.machine().files.maps.borrow_mut();
-        let (owner, len, ino) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize), maps.next_anonymous());
+        let (owner, len, ino) = (me.process.pid(), pages.len.next_multiple_of(page_size()), maps.next_anonymous());
         maps.add(Region { owner, address, len, ino, offset: 0, can_sync: false });
         real.inspect(|real| maps.keep_open(ino, real));
     }
@@ -218,7 +221,7 @@ fn map_shared(
     let mut maps = me.machine().files.maps.borrow_mut();
     let real = maps.prepare((file.ino, file.fd()), offset, pages.len as u64, writable.is_ok())?;
     let address = pages.map(me, protection, libc::MAP_SHARED | flags & PLACEMENT_FLAGS, Some((real, offset)))?;
-    let (owner, len) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize));
+    let (owner, len) = (me.process.pid(), pages.len.next_multiple_of(page_size()));
     maps.add(Region { owner, address, len, ino: file.ino, offset, can_sync: file.writable(0).is_ok() });
     Ok(address)
 }

@@ -1,22 +1,6 @@
 //! Other names of functions that are defined elsewhere. C libraries are compiled against them, for example with buffer
 //! checks (`_FORTIFY_SOURCE`), whose additional last argument is ignored.
 
-/// Jumps to a function of libc.
-#[cfg(target_arch = "x86_64")]
-macro_rules! jump_to {
-    ($defined:literal) => {
-        std::arch::naked_asm!(concat!("jmp ", $defined, "@PLT"))
-    };
-}
-
-/// Same as on x86-64.
-#[cfg(target_arch = "aarch64")]
-macro_rules! jump_to {
-    ($defined:literal) => {
-        std::arch::naked_asm!(concat!("b ", $defined))
-    };
-}
-
 /// Defines functions that jump to another one, with all arguments.
 macro_rules! aliases {
     ($($name:ident = $defined:literal;)+) => {
@@ -28,7 +12,7 @@ macro_rules! aliases {
             #[unsafe(naked)]
             #[unsafe(no_mangle)]
             unsafe extern "C" fn $name() {
-                jump_to!($defined)
+                std::arch::naked_asm!(crate::arch::jump_to!($defined))
             }
         )+
 

@@ -7,15 +7,13 @@ use tumult_base::Bytes;
 use tumult_interpose::errno;
 use tumult_runtime::runtime;
 
+use crate::arch::page_size;
 use crate::calls::processors::{self, memory};
 use crate::calls::{children, identity, scheduling, usage};
 use crate::credentials::USER;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-
-/// Page size in bytes: that of x86-64 and of most ARM systems.
-const PAGE: u64 = 4096;
 
 // These functions take only a number. Called from a handler, they are glibc's own.
 unsafe extern "C" {
@@ -56,7 +54,7 @@ fn constant_of_glibc(name: c_int) -> Result<c_long, Errno> {
 }
 
 fn pages(bytes: Bytes) -> c_long {
-    (bytes.0 / PAGE).cast_signed()
+    (bytes.0 / page_size() as u64).cast_signed()
 }
 
 pub(super) fn get_nprocs(me: &Thread) -> Result<c_long, Errno> {

@@ -6,20 +6,6 @@ use super::stubs::Answer::{AsSystemCall, By, Deny, Refuse};
 use super::stubs::{Stub, jump};
 use crate::calls::entry::{Definition, c_name};
 
-#[cfg(target_arch = "x86_64")]
-macro_rules! jump_to_entry {
-    () => {
-        "jmp {}"
-    };
-}
-
-#[cfg(target_arch = "aarch64")]
-macro_rules! jump_to_entry {
-    () => {
-        "b {}"
-    };
-}
-
 /// Defines weak functions with a fixed answer. Stable Rust can do that only in assembly.
 macro_rules! weak_stubs {
     ($($answer:expr => $($name:ident)+;)+) => {
@@ -35,7 +21,7 @@ macro_rules! weak_stubs {
                 concat!(".weak ", stringify!($name)),
                 concat!(".type ", stringify!($name), ", %function"),
                 concat!(stringify!($name), ":"),
-                jump_to_entry!(),
+                crate::arch::jump_to!("{}"),
                 ".popsection",
                 sym $name,
             );

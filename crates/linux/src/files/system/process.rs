@@ -1,14 +1,18 @@
 //! The texts of the files that describe a process or a thread. They agree with `getrusage`, `getrlimit` and the IDs.
 
 use super::TICK_NS;
+use crate::arch::page_size;
 use crate::calls::limits;
 use crate::credentials::{Ids, USER};
-use crate::files::{PAGE, clock_ns};
+use crate::files::clock_ns;
 use crate::identity::{MEMORY_KIB, cpu_ns};
 use crate::signals::{self, LAST, bit};
 use crate::thread::{Thread, me};
 
-const PAGES: u64 = MEMORY_KIB * 1024 / PAGE;
+/// Returns the number of pages that each process reports.
+fn page_count() -> u64 {
+    MEMORY_KIB * 1024 / page_size() as u64
+}
 
 /// The names and the units of the resource limits, in the order of their numbers.
 const LIMITS: [(&str, &str); 16] = [
@@ -54,17 +58,18 @@ pub(super) fn stat(task: &Thread, turns: u64) -> String {
     let (used, niceness, threads) = (cpu_ns(turns) / TICK_NS, process.identity.borrow().niceness, threads(task));
     let age_ns = clock_ns(process.id).saturating_sub(process.files.begun_ns);
     let started = process.uptime_ns().saturating_sub_unsigned(age_ns) / TICK_NS;
-    let (priority, bytes, limit) = (20 + niceness, PAGES * PAGE, limits::current(process, libc::RLIMIT_RSS).0);
+    let pages = page_count();
+    let (priority, bytes, limit) = (20 + niceness, MEMORY_KIB * 1024, limits::current(process, libc::RLIMIT_RSS).0);
     format!(
         "{tid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 {used} 0 0 0 {priority} {niceness} \
-         {threads} 0 {started} {bytes} {PAGES} {limit}{}\n",
+         {threads} 0 {started} {bytes} {pages} {limit}{}\n",
         " 0".repeat(27)
     )
 }
 
 /// Returns `statm`.
 pub(super) fn pages() -> String {
-    format!("{PAGES} {PAGES} 0 0 0 {PAGES} 0\n")
+    format!("{0} {0} 0 0 0 {0} 0\n", page_count())
 }
 
 /// Returns `status`.

@@ -12,14 +12,16 @@ use super::super::area::map;
 use super::super::executable::{Executable, Segment, load};
 use super::super::file;
 use super::patch::{Cache, Patch};
-use super::scan::{ACCESSORS, Program, Window};
-use super::stubs::{self, Stubs};
-use super::{Operation, roles};
+use super::{Operation, Program, Stubs, roles};
 use crate::Assumption;
 use crate::fork::page_size;
+use crate::linux::arch::{self, ACCESSORS, Window};
 
 /// The version and the encodings with which linkers write the index of the unwind tables.
 const INDEX_FORMAT: i32 = i32::from_le_bytes([1, 0x1b, 0x03, 0x3b]);
+
+/// The operations for which unoptimised code calls a function of std.
+const OF_STD: [Operation; 2] = [Operation::Load, Operation::Store];
 
 /// The file; `None` if this process cannot have one. It has the code, the stubs, the table of [`roles`], and the number of
 /// entries in that table.
@@ -32,8 +34,9 @@ pub(in super::super) struct Code {
     pages: Range<usize>,
     /// The stubs precede the image, because the heap follows the original.
     pub(in super::super) stubs: Range<usize>,
-    /// Whether the pages also contain the headers, by which backtraces find the file of the program.
-    has_headers: bool,
+    /// The number of bytes at the start of the pages that keep their mapping. Some linkers put the headers there, by which
+    /// backtraces find the file of the program.
+    kept: usize,
     pub(super) roles: &'static [u64],
 }
 
@@ -44,7 +47,8 @@ impl Code {
         let (pages, start) = (segment.pages.clone(), executable.pages.start);
         let (end_of_stubs, roles) = map_roles(file)?;
         let room = end_of_stubs - pages.len();
-        Some(Self { file, pages, stubs: start - room..start, has_headers: segment.offset == 0, roles })
+        let kept = if segment.offset == 0 { page_size() } else { 0 };
+        Some(Self { file, pages, stubs: start - room..start, kept, roles })
     }
 
     /// Replaces the code of the image with this distance, whose slot the caller owns.
@@ -55,7 +59,7 @@ impl Code {
 
     /// Replaces the code of the original, if the addresses for the stubs are free.
     pub(in super::super) fn map_original(&self) {
-        if !self.has_headers && self.map_stubs(0, libc::MAP_FIXED_NOREPLACE) == Ok(self.stubs.start) {
+        if self.map_stubs(0, libc::MAP_FIXED_NOREPLACE) == Ok(self.stubs.start) {
             self.map_code(0).expect("the kernel replaces a mapping by one of the same size");
         }
     }
@@ -66,9 +70,9 @@ impl Code {
     }
 
     fn map_code(&self, distance: usize) -> Result<(), String> {
-        let from = Some((self.file.as_raw_fd(), 0));
-        map(self.pages.start + distance, self.pages.len(), EXECUTABLE, libc::MAP_PRIVATE | libc::MAP_FIXED, from)
-            .map(drop)
+        let (start, len) = (self.pages.start + self.kept, self.pages.len() - self.kept);
+        let from = Some((self.file.as_raw_fd(), self.kept as i64));
+        map(start + distance, len, EXECUTABLE, libc::MAP_PRIVATE | libc::MAP_FIXED, from).map(drop)
     }
 }
 
@@ -118,14 +122,12 @@ fn file(executable: &Executable) -> Option<&'static File> {
 
 /// Returns the segment with the code.
 fn segment(executable: &Executable) -> &Segment {
-    let has_code = |segment: &&Segment| segment.pages.contains(&(stubs::enter as *const () as usize));
+    let has_code = |segment: &&Segment| segment.pages.contains(&(arch::enter as *const () as usize));
     executable.segments.iter().find(has_code).expect("this function is a part of the program")
 }
 
 fn create(executable: &Executable) -> io::Result<File> {
-    if !is_x86_feature_detected!("xsave") {
-        return Err(io::Error::other("the processor lacks the instruction `xsave`"));
-    }
+    arch::check_processor()?;
     let patch = patch(executable)?;
     // SAFETY: the name ends with a zero.
     let descriptor = unsafe { libc::memfd_create(c"tumult-code".as_ptr(), libc::MFD_CLOEXEC) };
@@ -153,7 +155,7 @@ fn patch(executable: &Executable) -> io::Result<Patch> {
     if let Some(patch) = cache.as_ref().filter(|_| has_symbols()).and_then(Cache::load) {
         return Ok(patch);
     }
-    let patch = Parts::read(executable)?.into_patch(executable);
+    let patch = Parts::read(executable)?.into_patch(executable)?;
     if let Some(cache) = cache.filter(|_| has_symbols()) {
         // In a read-only directory, each process searches for itself.
         let _ = cache.store(&patch);
@@ -187,9 +189,9 @@ impl Parts {
             accessors.push(((executable.base + value).wrapping_sub(pages.start), ACCESSORS[index].1));
         })?;
         // This crate has both operations itself, and only optimisation removes the functions.
-        let has_both = ACCESSORS.iter().all(|(_, wanted)| accessors.iter().any(|(_, found)| found == wanted));
+        let has_both = OF_STD.iter().all(|wanted| accessors.iter().any(|(_, found)| found == wanted));
         if !Assumption::AtomicFunctions.verify(has_both || !cfg!(unoptimised)) {
-            accessors.clear();
+            accessors.retain(|(_, operation)| !OF_STD.contains(operation));
         }
         accessors.sort_unstable_by_key(|(at, _)| *at);
         let functions =
@@ -198,19 +200,25 @@ impl Parts {
     }
 
     /// Returns the jumps that replace the windows, and all that follows the code in its file.
-    pub(super) fn into_patch(mut self, executable: &Executable) -> Patch {
+    fn into_patch(mut self, executable: &Executable) -> io::Result<Patch> {
         let (windows, _) = self.windows(executable);
-        let room = (stubs::room(&windows) + 1).next_multiple_of(page_size());
+        let room = (arch::room(&windows) + 1).next_multiple_of(page_size());
+        if segment(executable).pages.end - executable.pages.start + room >= arch::JUMP_DISTANCE_MAX {
+            let limit = arch::JUMP_DISTANCE_MAX >> 20;
+            return Err(io::Error::other(format!(
+                "the test program has more than {limit} MiB of code: split its tests"
+            )));
+        }
         let position = |address: usize| address.wrapping_sub(segment(executable).pages.start);
         let mut stubs = Stubs {
             bytes: Vec::with_capacity(room),
             start: position(executable.pages.start - room),
-            enter: position(stubs::enter as *const () as usize),
+            enter: position(arch::enter as *const () as usize),
             watcher: super::watcher_offset(),
         };
         let mut patch = Patch::default();
         for window in &windows {
-            let replaced = stubs.add(window, &mut self.code);
+            let replaced = arch::add_stub(&mut stubs, window, &mut self.code);
             patch.add(replaced.start, &self.code[replaced]);
         }
         assert!(stubs.bytes.len() <= room, "the stubs exceed their room");
@@ -219,10 +227,10 @@ impl Parts {
             stubs.bytes.extend_from_slice(&word.to_ne_bytes());
         }
         patch.add(self.code.len(), &stubs.bytes);
-        patch
+        Ok(patch)
     }
 
-    /// Returns the result of [`Program::windows`].
+    /// Returns the result of [`arch::windows`].
     pub(super) fn windows(&self, executable: &Executable) -> (Vec<Window>, usize) {
         let start = segment(executable).pages.start;
         // SAFETY: the dynamic linker has written these words of the original, which stay mapped.
@@ -235,7 +243,7 @@ impl Parts {
             executable.segments.iter().any(has_it).then(|| unsafe { number(at) })
         };
         let Self { code, functions, accessors, .. } = self;
-        Program { code, functions, accessors, pointers: &pointers, constant: &constant }.windows()
+        arch::windows(&Program { code, functions, accessors, pointers: &pointers, constant: &constant })
     }
 }
 

@@ -4,41 +4,25 @@
 //! [`Watcher`], if it has one, and then executes the operation. That takes nanoseconds, where a breakpoint would take
 //! microseconds.
 //!
-//! Atomic operations are instructions with the prefix `lock`, and `xchg`. Atomic loads and weaker stores are ordinary
-//! instructions; they are found only in unoptimised code, which calls a function of std for each.
-//!
-//! - `decode`: instructions; `scan`: the operations, and the instructions around them that make room for the jump
-//! - `stubs`: the machine code of the stubs; `patch`: all changes, and their cache; `code`: the changed copy of the code
+//! - `arch` finds the operations in a `program`, and writes the machine code of their stubs
+//! - `patch`: all changes, and their cache; `code`: the changed copy of the code
 //! - `roles`: whether an operation belongs to a task or to its runtime
 
-#[cfg(target_arch = "x86_64")]
 mod code;
-#[cfg(target_arch = "x86_64")]
-#[allow(clippy::cast_lossless, reason = "in a debug build, `from` would be a call for each instruction")]
-mod decode;
-#[cfg(target_arch = "x86_64")]
 mod patch;
+mod program;
 mod roles;
-#[cfg(target_arch = "x86_64")]
-mod scan;
-#[cfg(target_arch = "x86_64")]
-mod stubs;
-#[cfg(all(test, target_arch = "x86_64"))]
-mod tests;
+#[cfg(test)]
+pub(crate) mod tests;
 
 use std::cell::Cell;
 
-#[cfg(target_arch = "x86_64")]
 pub(super) use code::Code;
-#[cfg(target_arch = "x86_64")]
 pub use code::{adopt_code, code_descriptor, omit_stubs};
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) use elsewhere::Code;
-#[cfg(not(target_arch = "x86_64"))]
-pub use elsewhere::{adopt_code, code_descriptor};
+pub(crate) use program::{Program, Stubs};
 pub use roles::{Caller, is_called_for_workers};
-#[cfg(target_arch = "x86_64")]
-pub use scan::operations_of;
+
+use crate::linux::arch;
 
 /// The kinds of atomic operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,12 +39,17 @@ pub enum Operation {
     Update,
 }
 
-/// The description of an atomic operation in the code.
+/// The description of an atomic operation in the code: its kind in three bits, a flag for its stub, and its offset in its
+/// function.
 #[derive(Clone, Copy, Debug)]
 #[repr(transparent)]
 pub struct Description(u32);
 
 impl Description {
+    pub(crate) const fn new(operation: Operation, offset: usize) -> Self {
+        Self((offset as u32) << 4 | operation as u32)
+    }
+
     /// Returns the kind of the operation.
     pub const fn operation(self) -> Operation {
         use Operation::{CompareExchange, Load, Store, Swap, Update};
@@ -100,47 +89,6 @@ pub fn has_watcher() -> bool {
 }
 
 /// Returns the offset of a thread's watcher from its thread pointer, which is the same for all threads and images.
-#[cfg(target_arch = "x86_64")]
 fn watcher_offset() -> i32 {
-    // SAFETY: `pthread_self` only reads the thread pointer.
-    let thread = unsafe { libc::pthread_self() } as usize;
-    WATCHER.with(|watcher| watcher.as_ptr().addr().wrapping_sub(thread)) as i32
-}
-
-/// Other processors run the code as it is.
-#[cfg(not(target_arch = "x86_64"))]
-mod elsewhere {
-    use std::convert::Infallible;
-    use std::ops::Range;
-
-    use super::super::executable::Executable;
-
-    #[derive(Debug)]
-    pub(in super::super) struct Code {
-        pub(in super::super) stubs: Range<usize>,
-        pub(super) roles: &'static [u64],
-        never: Infallible,
-    }
-
-    impl Code {
-        pub(in super::super) const fn of(_: &Executable) -> Option<Self> {
-            None
-        }
-
-        pub(in super::super) const fn map(&self, _: usize) -> Result<(), String> {
-            match self.never {}
-        }
-
-        pub(in super::super) const fn map_original(&self) {
-            match self.never {}
-        }
-    }
-
-    /// Returns `None`.
-    pub const fn code_descriptor(_: bool) -> Option<i32> {
-        None
-    }
-
-    /// Does nothing.
-    pub const fn adopt_code(_: i32) {}
+    WATCHER.with(|watcher| watcher.as_ptr().addr().wrapping_sub(arch::thread_pointer())) as i32
 }

@@ -10,7 +10,7 @@ use object::elf::{SHT_SYMTAB, STT_FUNC};
 
 use super::super::area::Area;
 use super::super::{file, offset_in_program};
-use crate::linux::frames::visit_frames;
+use crate::linux::frames::{visit_frames, word_at};
 
 /// The purpose for which a function uses shared memory. Most functions of std have none: their caller decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl Role {
 /// Returns whether the code for tokio's worker threads is on the calling thread's stack.
 pub fn is_called_for_workers() -> bool {
     let table = table();
-    !table.is_empty() && visit_frames(&mut |start, _| Role::of_function(table, start) == Some(Role::Workers))
+    !table.is_empty() && visit_frames(&mut |frame| Role::of_function(table, frame.function) == Some(Role::Workers))
 }
 
 /// The code for which an atomic operation is made.
@@ -100,16 +100,18 @@ pub struct Caller {
 
 impl Caller {
     /// Unwinds the calling thread's stack, from the operation at `code`, whose stack pointer is `stack`.
-    pub fn find(mut code: usize, stack: usize) -> Self {
+    pub fn find(code: usize, stack: usize) -> Self {
         let (table, mut caller, mut is_primitive) = (table(), Self::default(), false);
-        visit_frames(&mut |start, pointer| {
-            if pointer > stack {
-                let at = pointer - size_of::<usize>();
-                // SAFETY: the word precedes a frame of this stack. On x86-64, it is the address at which that frame continues.
-                code = unsafe { word_at(at) };
-                caller.path.push((at - stack, code));
+        let mut operation = Some(code);
+        visit_frames(&mut |frame| {
+            if frame.stack < stack {
+                return false;
             }
-            match (pointer >= stack).then(|| Role::of_function(table, start)).flatten() {
+            let code = operation.take().unwrap_or_else(|| {
+                caller.path.extend(frame.return_address().map(|(at, word)| (at.wrapping_sub(stack), word)));
+                frame.continuation
+            });
+            match Role::of_function(table, frame.function) {
                 Some(Role::Task) => caller.site = Some(code),
                 Some(Role::Primitive) => is_primitive = true,
                 Some(Role::Drop) => caller.is_minor = true,
@@ -130,15 +132,8 @@ impl Caller {
     /// `stack` is on the calling thread's stack, at the depth for which this caller was found.
     pub unsafe fn is_at(&self, stack: usize) -> bool {
         // SAFETY: at that depth, the stack extends over all these distances.
-        self.path.iter().all(|(distance, address)| unsafe { word_at(stack + distance) } == *address)
+        self.path.iter().all(|(distance, address)| unsafe { word_at(stack.wrapping_add(*distance)) } == *address)
     }
-}
-
-/// # Safety
-/// The address is aligned, and on the calling thread's stack.
-unsafe fn word_at(address: usize) -> usize {
-    // SAFETY: the word is mapped. It may be uninitialised, so it is read like memory of a device.
-    unsafe { (address as *const usize).read_volatile() }
 }
 
 fn table() -> &'static [u64] {
@@ -147,7 +142,6 @@ fn table() -> &'static [u64] {
 
 /// Returns the sorted table of the functions that have a role. It is empty if the program has no worker threads of tokio.
 /// `base` is the address to which the values of symbols are relative.
-#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "other processors have no stubs"))]
 pub(super) fn read_table(base: usize) -> io::Result<Vec<u64>> {
     if !file::has_symbols(&[c"multi_thread6worker"]) {
         return Ok(vec![]);

@@ -1,4 +1,4 @@
-//! Traps for operations that bypass libc on x86-64: direct system calls, reads of the processor's time stamp counter,
+//! Traps for operations that bypass libc: direct system calls, reads of the processor's time stamp counter,
 //! and loops that wait for another thread without a call.
 //!
 //! The kernel traps the first two for the kernel thread that executes the hosted threads, and they are handled like calls
@@ -9,27 +9,21 @@
 //! Other code on that thread (the simulator) gets the real result, at a cost of some microseconds. The traps are off
 //! whenever the test itself runs.
 
-#[cfg(target_arch = "x86_64")]
 mod audit;
-#[cfg(target_arch = "x86_64")]
 mod calls;
-#[cfg(target_arch = "x86_64")]
 mod handler;
-#[cfg(target_arch = "x86_64")]
 mod spins;
-#[cfg(target_arch = "x86_64")]
 mod steps;
-#[cfg(target_arch = "x86_64")]
 mod tsc;
 
-#[cfg(target_arch = "x86_64")]
 pub(crate) use audit::prepare_audit;
-#[cfg(target_arch = "x86_64")]
 pub use audit::{audit, can_be_undone};
 
+/// Whether the real system calls of a run can be audited.
+pub(crate) const CAN_AUDIT: bool = true;
+
 /// Examines the parts of the kernel and of glibc that the traps need. The calling thread has no traps.
-pub(super) fn verify_assumptions() {
-    #[cfg(target_arch = "x86_64")]
+pub(crate) fn verify_assumptions() {
     if tumult_interpose::has_traps() {
         tumult_interpose::Assumption::CallTraps.verify(calls::turn_off());
         // std ignores this signal before `main`.
@@ -39,8 +33,7 @@ pub(super) fn verify_assumptions() {
 
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
 /// docs/reference/limits.md lists the required versions.
-#[cfg(target_arch = "x86_64")]
-pub(super) fn begin() {
+pub(crate) fn begin() {
     if tumult_interpose::has_traps() {
         spins::prepare();
         tumult_interpose::audit::untrapped(|| {
@@ -54,14 +47,12 @@ pub(super) fn begin() {
 }
 
 /// Enables the traps for another kernel thread of the run, which ends with the run.
-#[cfg(target_arch = "x86_64")]
-pub(super) fn join() {
+pub(crate) fn join() {
     if tumult_interpose::has_traps() {
         trap();
     }
 }
 
-#[cfg(target_arch = "x86_64")]
 fn trap() {
     tumult_interpose::outside(|| {
         calls::trap();
@@ -71,15 +62,13 @@ fn trap() {
 
 /// Lets the end of a thread read the time-stamp counter, on its own kernel thread. That one has inherited the trap, and it
 /// blocks all signals.
-#[cfg(target_arch = "x86_64")]
-pub(super) fn leave() {
+pub(crate) fn leave() {
     tsc::release();
 }
 
 /// Disables the traps for the calling kernel thread. New child processes would inherit them, and each reading of the
 /// real clock would take some microseconds.
-#[cfg(target_arch = "x86_64")]
-pub(super) fn end() {
+pub(crate) fn end() {
     if tumult_interpose::has_traps() {
         tumult_interpose::audit::untrapped(|| {
             tsc::release();
@@ -96,45 +85,10 @@ pub(super) fn end() {
 
 /// Lets the hosted thread of a kernel thread yield if it is spinning. Its turn has lasted for `intervals` of the watchdog,
 /// and `is_long` if that was a second of CPU time. Without traps, the signal has no effect.
-#[cfg(target_arch = "x86_64")]
-pub(super) fn request_spin_check(kernel_thread: i32, intervals: u64, is_long: bool) {
+pub(crate) fn request_spin_check(kernel_thread: i32, intervals: u64, is_long: bool) {
     spins::announce(intervals, is_long);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
     let process = std::process::id();
     // SAFETY: the signal is ignored unless its handler is installed.
     unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, steps::REQUEST) };
-}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn request_spin_check(_: i32, _: u64, _: bool) {}
-
-/// Does nothing: other architectures have no traps.
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn begin() {}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn join() {}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn leave() {}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn end() {}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub const fn prepare_audit() {}
-
-/// Does nothing.
-#[cfg(not(target_arch = "x86_64"))]
-pub const fn audit() {}
-
-/// Returns false, as no run is audited.
-#[cfg(not(target_arch = "x86_64"))]
-pub const fn can_be_undone() -> bool {
-    false
 }

@@ -8,8 +8,8 @@ use yaxpeax_arch::LengthedInstruction as _;
 use yaxpeax_x86::long_mode::behavior::AccessVisitor;
 use yaxpeax_x86::long_mode::{self as x86, InstDecoder, Opcode, Operand, RegSpec, register_class as class};
 
+use crate::arch::traps::steps::register;
 use crate::statics::Statics;
-use crate::traps::steps::register;
 use tumult_interpose::is_in_stub;
 
 /// A set of registers. Bit `n` is the lowest byte of general register `n`, and bit `UPPER + n` the rest of it: conditions
@@ -166,7 +166,7 @@ unsafe fn leads_to_panic(at: usize, program: Program<'_>) -> bool {
     unsafe {
         let Some((branch, true)) = first_branch(at, program) else { return false };
         let original = panics as *const () as usize;
-        let in_image = program.0.map_or(original, |statics| statics.at(original));
+        let in_image = program.0.map_or(original, |statics| statics.image.at(original as *const u8).addr());
         [in_image, original]
             .into_iter()
             .any(|panics| first_branch(panics, program).is_some_and(|(known, _)| known == branch))

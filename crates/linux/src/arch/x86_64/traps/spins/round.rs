@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use libc::ucontext_t;
 
 use super::instruction::{FLAGS, GENERAL, Instruction, Registers, Span, UPPER, VECTORS};
-use crate::traps::steps::register;
+use crate::arch::traps::steps::register;
 use tumult_interpose::is_in_stub;
 
 /// Maximum number of instructions of a round.

@@ -128,7 +128,7 @@ impl Search {
         let has_changed = |inputs: &Inputs| unsafe { inputs.have_changed() };
         let waited_us = busy::spin(me, self.waited_us, || inputs.as_ref().is_none_or(has_changed));
         // The loop may go on, and the calls of a watcher would prevent the next proof.
-        races::end_watch();
+        races::watch::end_watch();
         let round = self.proof.map_or(0, |proof| proof.steps);
         let (left, trusts_pause) = (2 * (round + EXIT_STEPS), self.proof.is_none());
         let search = Self { skip: 0, left, reserve: 0, proof: None, trusts_pause, waited_us };

@@ -2,21 +2,22 @@
 //! executes the instructions of the operation's window.
 
 use std::arch::naked_asm;
+use std::io;
 use std::ops::Range;
 
-use super::Operation;
 use super::decode::Instruction;
 use super::scan::{JUMP_LEN, Window};
+use crate::linux::image::atomics::{Description, Operation, Stubs};
 
+/// The distance that a jump can cover.
+pub(crate) const JUMP_DISTANCE_MAX: usize = 1 << 31;
 /// Maximum number of bytes that a stub needs for one instruction of its window.
 const ROOM_PER_INSTRUCTION: usize = 24;
 /// Maximum number of further bytes for one operation.
 const ROOM_PER_OPERATION: usize = 88;
 
-/// The description of an operation that a stub passes on: its kind in the lowest bits, then this flag, then its offset in
-/// its function.
+/// The flag of a [`Description`] that makes the stub save more registers.
 const HAS_WIDE_REGISTERS: u32 = 8;
-const OFFSET_SHIFT: u32 = 4;
 
 /// Bytes below the stack pointer that a function may use without reserving them.
 const RED_ZONE: i32 = 128;
@@ -27,49 +28,43 @@ const BREAKPOINT: u8 = 0xcc;
 /// The first bytes of `lea rcx, [rip + DISTANCE]`.
 const LEA_RCX_RELATIVE: [u8; 3] = [0x48, 0x8d, 0x0d];
 
+/// Fails if the stubs cannot run on this processor.
+pub(crate) fn check_processor() -> io::Result<()> {
+    if is_x86_feature_detected!("xsave") {
+        Ok(())
+    } else {
+        Err(io::Error::other("the processor lacks the instruction `xsave`"))
+    }
+}
+
 /// Returns the number of bytes that the stubs of the windows need at most.
-pub(super) fn room(windows: &[Window]) -> usize {
+pub(crate) fn room(windows: &[Window]) -> usize {
     let of = |(_, operation): &(Instruction, Option<Operation>)| {
         ROOM_PER_INSTRUCTION + if operation.is_some() { ROOM_PER_OPERATION } else { 0 }
     };
     windows.iter().flat_map(|window| &window.instructions).map(of).sum()
 }
 
-/// The stubs of a program. Positions are offsets from the start of its code, and wrap around for the stubs before it.
-pub(super) struct Stubs {
-    pub(super) bytes: Vec<u8>,
-    /// The positions of the first byte, and of [`enter`].
-    pub(super) start: usize,
-    pub(super) enter: usize,
-    /// The offset of a thread's watcher from its thread pointer.
-    pub(super) watcher: i32,
+/// Adds the stub of a window, and replaces the window by a jump to it. Returns the replaced positions.
+pub(crate) fn add_stub(stubs: &mut Stubs, window: &Window, code: &mut [u8]) -> Range<usize> {
+    let stub = stubs.here();
+    for (instruction, operation) in &window.instructions {
+        if let Some(operation) = operation {
+            let wide = if window.has_wide_registers { HAS_WIDE_REGISTERS } else { 0 };
+            let description = Description::new(*operation, instruction.at - window.function).fingerprint() | wide;
+            stubs.call_watcher(instruction, *operation, description, code);
+        }
+        stubs.copy(instruction, code);
+    }
+    let (start, end) = (window.instructions[0].0.at, window.instructions[window.instructions.len() - 1].0.end);
+    stubs.relative(&[JUMP], end);
+    code[start..end].fill(BREAKPOINT);
+    code[start] = JUMP;
+    code[start + 1..start + JUMP_LEN].copy_from_slice(&distance(start + JUMP_LEN, stub));
+    start..end
 }
 
 impl Stubs {
-    /// Adds the stub of a window, and replaces the window by a jump to it. Returns the replaced positions.
-    pub(super) fn add(&mut self, window: &Window, code: &mut [u8]) -> Range<usize> {
-        let stub = self.here();
-        for (instruction, operation) in &window.instructions {
-            if let Some(operation) = operation {
-                let wide = if window.has_wide_registers { HAS_WIDE_REGISTERS } else { 0 };
-                let description =
-                    ((instruction.at - window.function) as u32) << OFFSET_SHIFT | wide | *operation as u32;
-                self.call_watcher(instruction, *operation, description, code);
-            }
-            self.copy(instruction, code);
-        }
-        let (start, end) = (window.instructions[0].0.at, window.instructions[window.instructions.len() - 1].0.end);
-        self.relative(&[JUMP], end);
-        code[start..end].fill(BREAKPOINT);
-        code[start] = JUMP;
-        code[start + 1..start + JUMP_LEN].copy_from_slice(&distance(start + JUMP_LEN, stub));
-        start..end
-    }
-
-    fn here(&self) -> usize {
-        self.start.wrapping_add(self.bytes.len())
-    }
-
     fn emit(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
@@ -165,7 +160,7 @@ fn distance(from: usize, to: usize) -> [u8; 4] {
 /// # Safety
 /// Only stubs call it.
 #[unsafe(naked)]
-pub(super) unsafe extern "C" fn enter() {
+pub(crate) unsafe extern "C" fn enter() {
     naked_asm!(
         ".cfi_startproc",
         ".cfi_def_cfa rsp, 168",

@@ -3,14 +3,14 @@
 use std::ffi::CStr;
 use std::ops::Range;
 
-use super::Operation;
 use super::decode::{Instruction, decode};
+use crate::linux::image::atomics::{Operation, Program};
 
 /// The length of the jump to a stub.
 pub(super) const JUMP_LEN: usize = 5;
 const LEA: u16 = 0x8d;
 /// Parts of the symbols of std's functions that make one atomic load or store.
-pub(super) const ACCESSORS: [(&CStr, Operation); 2] =
+pub(crate) const ACCESSORS: [(&CStr, Operation); 2] =
     [(c"6atomic11atomic_load", Operation::Load), (c"6atomic12atomic_store", Operation::Store)];
 
 /// Returns the offsets of the atomic operations in a function with this `symbol`, whose `len` bytes begin `code`. A load or a
@@ -32,21 +32,9 @@ pub fn operations_of(symbol: &str, code: &[u8], len: usize) -> Vec<(usize, Opera
     if at == len { found } else { vec![] }
 }
 
-/// The code of a program. Positions are offsets in it, and wrap around for the constants before it.
-pub(super) struct Program<'a> {
-    pub(super) code: &'a [u8],
-    pub(super) functions: &'a [Range<usize>],
-    /// The functions of std that make one atomic load or store, in ascending order. Only unoptimised code calls them.
-    pub(super) accessors: &'a [(usize, Operation)],
-    /// The positions to which constants and variables point.
-    pub(super) pointers: &'a [usize],
-    /// Reads four bytes of the constants, if there are any at a position.
-    pub(super) constant: &'a dyn Fn(usize) -> Option<i32>,
-}
-
 /// Consecutive instructions that move to a stub. Nothing jumps to another one than the first.
 #[derive(Debug)]
-pub(super) struct Window {
+pub(crate) struct Window {
     /// The instructions, each with the operation that it is or begins.
     pub(super) instructions: Vec<(Instruction, Option<Operation>)>,
     /// The start of their function.
@@ -70,28 +58,25 @@ impl Targets {
     }
 }
 
+/// Returns the windows around the atomic operations, and the number of operations that have none: there, jumps and
+/// calls leave too little room.
+pub(crate) fn windows(program: &Program<'_>) -> (Vec<Window>, usize) {
+    let mut targets = Targets(vec![0; program.code.len().div_ceil(8)]);
+    let mut tables = vec![];
+    let has_atomics = |function: &&Range<usize>| {
+        program
+            .survey(function, &mut targets, &mut tables)
+            .is_some_and(|has| has || program.accessor(function.start).is_some())
+    };
+    let with_atomics: Vec<_> = program.functions.iter().filter(has_atomics).collect();
+    program.pointers.iter().for_each(|at| targets.add(*at));
+    program.add_cases(tables, &mut targets);
+    let mut windows = vec![];
+    let omitted = with_atomics.into_iter().map(|function| program.add_windows(function, &targets, &mut windows)).sum();
+    (windows, omitted)
+}
+
 impl Program<'_> {
-    /// Returns the windows around the atomic operations, and the number of operations that have none: there, jumps and
-    /// calls leave too little room.
-    pub(super) fn windows(&self) -> (Vec<Window>, usize) {
-        let mut targets = Targets(vec![0; self.code.len().div_ceil(8)]);
-        let mut tables = vec![];
-        let has_atomics = |function: &&Range<usize>| {
-            self.survey(function, &mut targets, &mut tables)
-                .is_some_and(|has| has || self.accessor(function.start).is_some())
-        };
-        let with_atomics: Vec<_> = self.functions.iter().filter(has_atomics).collect();
-        self.pointers.iter().for_each(|at| targets.add(*at));
-        self.add_cases(tables, &mut targets);
-        let mut windows = vec![];
-        let omitted = with_atomics.into_iter().map(|function| self.add_windows(function, &targets, &mut windows)).sum();
-        (windows, omitted)
-    }
-
-    fn accessor(&self, at: usize) -> Option<Operation> {
-        self.accessors.binary_search_by_key(&at, |(start, _)| *start).ok().map(|index| self.accessors[index].1)
-    }
-
     /// Notes the targets of a function's jumps, and the constants that may be its tables of cases. Returns whether it has
     /// an atomic instruction, or `None` if it does not consist of instructions alone.
     fn survey(&self, function: &Range<usize>, targets: &mut Targets, tables: &mut Vec<usize>) -> Option<bool> {
