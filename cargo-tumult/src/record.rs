@@ -25,6 +25,8 @@ pub(crate) struct Record {
     pub(crate) share: Option<Share>,
     /// The options of cargo that select the features of the test.
     pub(crate) features: Option<String>,
+    /// The reason for which its platform cannot run the test.
+    pub(crate) skipped: Option<String>,
     /// The number of seeds that did not run because the time budget ended the search.
     pub(crate) seeds_left: u64,
     /// Whether `seeds` counts the runs of a search of plans, crash points or requests.
@@ -110,6 +112,7 @@ impl Record {
             invocation: Option<String>,
             share: Option<String>,
             features: Option<String>,
+            skipped: Option<String>,
             seeds_left: Option<u64>,
             counts_runs: Option<bool>,
             progress: Option<Progress>,
@@ -142,6 +145,7 @@ impl Record {
             invocation,
             share,
             features,
+            skipped,
             seeds_left,
             counts_runs,
             progress,
@@ -161,6 +165,7 @@ impl Record {
             summary,
             share: share.transpose()?,
             features,
+            skipped,
             seeds_left: seeds_left.unwrap_or(0),
             counts_runs,
             progress,
@@ -194,9 +199,10 @@ impl Record {
         self.status == Status::Failed
     }
 
-    /// Returns whether the test came to a verdict on its runs: it was not killed, and did not panic outside them.
+    /// Returns whether the test came to a verdict on its runs: it was neither skipped nor killed, and did not panic outside
+    /// them.
     pub(crate) fn has_verdict(&self) -> bool {
-        !self.is_failed() || self.seeds > 0
+        self.skipped.is_none() && (!self.is_failed() || self.seeds > 0)
     }
 
     /// Returns the class of the result of an ordinary test.
@@ -206,7 +212,8 @@ impl Record {
 
     /// Returns whether the simulation does not support the test, or has nothing to search, and that is no failure.
     pub(crate) fn is_skipped(&self) -> bool {
-        matches!(self.finding(), Some(Finding::Unsupported | Finding::Idle)) && !self.is_failed()
+        let is_unchecked = matches!(self.finding(), Some(Finding::Unsupported | Finding::Idle));
+        (is_unchecked || self.skipped.is_some()) && !self.is_failed()
     }
 
     /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.
@@ -234,7 +241,7 @@ impl Record {
 
     /// Returns what the runs of a passing test have exercised.
     pub(crate) fn covered(&self) -> Option<&str> {
-        Some(&self.judgement.as_ref().filter(|_| !self.is_failed())?.covered)
+        Some(&self.judgement.as_ref().filter(|_| !self.is_failed() && self.skipped.is_none())?.covered)
     }
 
     /// Returns the result as a word for a page.
@@ -258,6 +265,7 @@ impl Record {
             (Some(Finding::Unsupported), _) => "not supported",
             (_, Status::Failed) if self.is_unfinished => "did not finish",
             (_, Status::Failed) => "failed",
+            (_, Status::Passed) if self.skipped.is_some() => "skipped",
             (_, Status::Passed) if self.seeds == 0 => "on another machine",
             (_, Status::Passed) => "passed",
         }
@@ -311,6 +319,7 @@ impl From<Summary> for Record {
             summary,
             share: None,
             features: None,
+            skipped: None,
             seeds_left: 0,
             counts_runs: false,
             progress: None,

@@ -155,6 +155,7 @@ impl Token {
                 "replay: the test `{path}` no longer exists, or needs different features; add `--features`, or check \
                  out the commit at which the token was created"
             ))),
+            Some(Record { skipped: Some(reason), .. }) => Err(Error::new(format!("replay `{path}`: {reason}"))),
             // A test that did not finish was ended by its run, for example with a stack overflow.
             Some(record) if !record.has_verdict() && !record.is_unfinished => {
                 Err(Error::new(format!("replay: the test `{path}` panicked outside its run; see its message above")))

@@ -215,7 +215,9 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
     let parts: Vec<String> = parts.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| human::count(n, what)).collect();
     let what = if parts.is_empty() { "no tests".to_owned() } else { parts.join(", ") };
     let problems = table::problems(tested.lines.failed.len(), summaries.read.len() - finished);
+    let skipped = summaries.read.iter().filter(|s| s.is_skipped()).count();
     let verdict = match (tested.success, problems.is_empty()) {
+        (true, _) if skipped > 0 => format!("{skipped} skipped, none failed"),
         (true, _) => "all passed".to_owned(),
         (false, true) => "a test binary failed".to_owned(),
         (false, false) => problems.join(", "),
@@ -302,5 +304,13 @@ mod tests {
         assert_eq!(closing(&Summaries::default(), &crashed, wall), "no tests: a test binary failed in 3.4 s");
         let failed = Tested { success: false, lines: lines(2, &["a"]) };
         assert_eq!(closing(&summaries, &failed, wall), "1 failure mode: 1 failed in 3.4 s");
+        let skipped = Record {
+            skipped: Some("it needs Linux".into()),
+            ..tumult_runner::search::Summary { seeds: 0, ..summary() }.into()
+        };
+        assert_eq!((skipped.outcome(), skipped.has_verdict()), ("skipped", false));
+        let summaries = Summaries { read: vec![skipped], ..Summaries::default() };
+        let passed = Tested { success: true, lines: lines(1, &[]) };
+        assert_eq!(closing(&summaries, &passed, wall), "1 failure mode: 1 skipped, none failed in 3.4 s");
     }
 }

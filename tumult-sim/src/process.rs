@@ -13,11 +13,12 @@
 //! A function that owns a value, such as the receiver of a channel, can run only once. Pass the future itself to
 //! [`Sim::client`](crate::Sim::client), use `tokio_once`, or wrap a plain function in [`once`].
 //!
-//! Unmodified programs run only on Linux with glibc (docs/reference/limits.md).
+//! Unmodified programs run only on Linux with glibc, and executables only on x86-64. Elsewhere their tests are skipped
+//! (docs/reference/platforms.md).
 
 pub use tumult_base::ProcessId;
 #[cfg(feature = "executables")]
-pub use tumult_scenario::process::{Command, command};
+pub use tumult_scenario::process::{Command, command, require_executables};
 pub use tumult_scenario::process::{
     Exit, Incarnation, OrdinaryFault, OrdinaryMachine, Preempting, ProcessFunction, ProcessSet, Program, Restarts,
     RunsOnce, id, incarnation, name, note, once, program, random_below, random_bool, random_bytes, random_duration,

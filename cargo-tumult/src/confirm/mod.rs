@@ -54,6 +54,9 @@ fn try_each(
         let sources = sources.join(", ");
         let result = if sources.is_empty() {
             format!("skipped: it has no {keys}")
+        } else if let Some(reason) = &record.skipped {
+            tried += 1;
+            format!("FAILED: {reason}")
         } else {
             say(format_args!("  Confirming {name}: it passes today, and must fail in a copy with {sources}"));
             tried += 1;

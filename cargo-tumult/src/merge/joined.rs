@@ -30,8 +30,12 @@ pub(super) fn find_flaky_tests(machines: &mut [Machine]) {
 /// Judges each test by the records of all its passing shards. No shard alone can say that a fault took effect in no seed.
 pub(super) fn judge_shards(machines: &mut [Machine], is_strict: bool) {
     let mut tests: BTreeMap<String, Vec<&mut Record>> = BTreeMap::new();
-    for record in machines.iter_mut().flat_map(|machine| &mut machine.records).filter(|it| it.seeds > 0) {
-        tests.entry(record.full_name()).or_default().push(record);
+    for record in machines.iter_mut().flat_map(|machine| &mut machine.records) {
+        if record.seeds > 0 {
+            tests.entry(record.full_name()).or_default().push(record);
+        } else if let Some(judgement) = record.judgement.as_mut().filter(|_| is_strict && record.skipped.is_some()) {
+            (record.summary.status, judgement.passes) = (Status::Failed, false);
+        }
     }
     for shards in tests.into_values().filter(|all| all.iter().all(|it| !it.is_failed() && it.obligations.is_some())) {
         let mut sum = Ledger::default();
@@ -68,6 +72,8 @@ fn of(shares: &[&Record]) -> Record {
         .min_by_key(|s| (s.is_unfinished, s.finding(), size(s.token.as_deref())));
     let with = |finding| shares.iter().find(|s| s.finding() == Some(finding));
     let notable = [Finding::Inconclusive, Finding::Unsupported, Finding::Slow].into_iter().find_map(with);
+    // The seeds of a skipped share are missing.
+    let notable = notable.or_else(|| shares.iter().find(|s| s.skipped.is_some() && s.share.is_some()));
     let first = *failing.or(notable).or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
     let mut joined = first.summary.clone();
     let ran: Vec<&&Record> = shares.iter().filter(|s| s.seeds > 0 && !s.is_repeated).collect();

@@ -51,9 +51,10 @@ impl<'a> JUnit<'a> {
             suites.entry(&test.package).or_default().push(Case {
                 name: test.test.clone(),
                 seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
-                skipped: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| match it.finding {
-                    Finding::Idle => "the test sends no request".into(),
-                    _ => format!("the simulation does not support {}", it.reason),
+                skipped: test.is_skipped().then(|| match &test.verdict {
+                    Some(verdict) if verdict.finding == Finding::Idle => "the test sends no request".into(),
+                    Some(verdict) => format!("the simulation does not support {}", verdict.reason),
+                    None => test.skipped.clone().unwrap_or_default(),
                 }),
                 problems: test.problem_lines().join("\n"),
                 failures: own

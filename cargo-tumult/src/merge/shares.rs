@@ -32,7 +32,8 @@ pub(super) fn missing(machines: &[Machine]) -> Vec<String> {
     let mut idle = vec![];
     for records in by_test(machines).values() {
         let (name, lacking) = (records[0].full_name(), lacking(records));
-        if lacking.is_empty() && records.iter().all(|record| record.seeds == 0 && !record.is_failed()) {
+        let is_left_to_others = |record: &&Record| record.seeds == 0 && !record.is_failed() && !record.is_skipped();
+        if lacking.is_empty() && records.iter().all(is_left_to_others) {
             idle.push(format!("no machine ran a seed of {name}: give all jobs the same TUMULT_ variables"));
         }
         for share in lacking {

@@ -19,6 +19,9 @@ pub mod real_files;
 // Within this crate, it also provides the modules of the platform.
 pub use platform::*;
 
+/// Whether this build can run executables.
+pub const IS_AVAILABLE: bool = cfg!(all(answers_libc, target_arch = "x86_64"));
+
 /// The folders of an installation, next to the `bin` or `sbin` with its executables.
 const INSTALLED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
 

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::process::{ProcessFunction as _, program};
 use crate::sim::{Process, Sim};
-use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::Factory;
 
 /// The committed contents of a server.
@@ -123,7 +122,7 @@ impl Sim {
     /// Panics if this build cannot run unmodified programs.
     #[track_caller]
     pub fn data_of(&mut self, server: Process, read: impl Fn(Scope) -> Result<Data, String> + Send + Sync + 'static) {
-        crate::linux::check().or_panic();
+        crate::process::require_programs();
         self.isolate();
         self.readers_mut().0.insert(server.0, Arc::new(read));
     }

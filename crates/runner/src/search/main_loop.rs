@@ -272,8 +272,13 @@ impl Search {
             b.failure.clone().map(|failure| (b.case(*case, position as u64, runner), failure))
         };
         let failed = if let Some((case, failure)) = digests.iter().enumerate().find_map(failing) {
-            self.state.note_failure(&self.subject, &case.config, &failure);
-            let diagnosed = diagnosis.of_failing(&case, &failure, &coverage);
+            // A test that will be skipped announces no failure, and leaves no page.
+            let is_skipped = matches!(failure.cause, Cause::Unsupported { .. });
+            if !is_skipped {
+                self.state.note_failure(&self.subject, &case.config, &failure);
+            }
+            let folder = diagnosis.folder.filter(|_| !is_skipped);
+            let diagnosed = Diagnosis { folder, ..diagnosis }.of_failing(&case, &failure, &coverage);
             Some(Box::new(Failed { config: Some(Box::new(case.config)), ..*diagnosed }))
         } else {
             let differing = self.nondeterministic(&determinism, digests);

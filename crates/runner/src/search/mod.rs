@@ -42,6 +42,7 @@ mod seeds;
 mod session;
 mod shard;
 mod shrink;
+mod skip;
 mod snapshots;
 mod starts;
 mod subject;

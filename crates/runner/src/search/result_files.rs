@@ -104,6 +104,9 @@ pub(super) struct Extras<'a> {
     pub(super) findings: Option<&'a Findings>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) declaration: Option<Declaration>,
+    /// The reason for which this platform cannot run the test.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) skipped: Option<&'a str>,
     /// The number of seeds that did not run because the time budget ended the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) seeds_left: Option<u64>,

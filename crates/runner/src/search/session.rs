@@ -43,12 +43,12 @@ pub(crate) struct Session {
     pub(super) files: ResultFiles,
     /// Whether another machine runs this test.
     runs_on_another_machine: bool,
-    subject: Subject,
+    pub(super) subject: Subject,
     decl: &'static TestDecl,
     kind: TestKind,
     mode: Option<Mode>,
     /// For a test with `#[should_panic]`: the text that its panic must contain, which may be empty.
-    expected_panic: Option<&'static str>,
+    pub(super) expected_panic: Option<&'static str>,
     begun: Instant,
     /// Start by the wall clock, in nanoseconds since 1970.
     started_at: i64,
@@ -194,6 +194,9 @@ impl Session {
         if worker::is_worker() {
             return found.raise_failure();
         }
+        if let Some(Failure { cause: Cause::Unsupported { message }, .. }) = found.failure() {
+            return self.skip(message);
+        }
         if !self.subject.is_standalone && !self.is_single() {
             pins::report_orphans_once(&self.subject, &pins::folder(&self.subject, &self.env), &mut found);
         }
@@ -267,7 +270,7 @@ impl Session {
             .then(|| "the simulator is not optimised; use `--release`, or the profile in docs/ci.md".to_owned())
     }
 
-    fn declaration(&self, found: &Found) -> Declaration {
+    pub(super) fn declaration(&self, found: &Found) -> Declaration {
         let failure = found.failure();
         Declaration {
             target: self.subject.own_crate().to_owned(),

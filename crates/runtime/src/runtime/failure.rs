@@ -140,6 +140,11 @@ pub enum Cause {
         /// The executable, the limit and the fix.
         message: String,
     },
+    /// This platform cannot run a process that the test declares. A test with one of tumult's attributes is then skipped.
+    Unsupported {
+        /// The platforms that can, and the way out.
+        message: String,
+    },
 }
 
 /// The behaviour of a system that does not recover.
@@ -194,6 +199,7 @@ impl Failure {
             Cause::Hung { .. } => ("hung", ""),
             Cause::Simulator { what } => ("simulator", what),
             Cause::Setup { message } => ("setup", message),
+            Cause::Unsupported { .. } => ("unsupported", ""),
             Cause::NotReady { what, .. } => ("not ready", what),
         };
         format!("{kind} {}", normalised(text)).trim_end().to_owned()
@@ -289,7 +295,11 @@ impl FailureInternals for Failure {
     fn is_reproducible(&self) -> bool {
         !matches!(
             self.cause,
-            Cause::Tainted { .. } | Cause::Hung { .. } | Cause::Nondeterminism { .. } | Cause::Setup { .. }
+            Cause::Tainted { .. }
+                | Cause::Hung { .. }
+                | Cause::Nondeterminism { .. }
+                | Cause::Setup { .. }
+                | Cause::Unsupported { .. }
         )
     }
 
@@ -361,7 +371,7 @@ impl fmt::Display for Failure {
                 last_output(f, said, 30)
             }
             Cause::Simulator { what } => write!(f, "the simulator has failed, not the tested code: {what}"),
-            Cause::Setup { message } => f.write_str(message),
+            Cause::Setup { message } | Cause::Unsupported { message } => f.write_str(message),
             Cause::NotReady { what, said } => {
                 f.write_str(what)?;
                 last_output(f, said, 12)

@@ -201,6 +201,7 @@ impl ProcessFunction<ExitStatus> for Command {
 }
 
 fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory {
+    super::require_executables();
     tumult_runtime::runtime::current().executables.borrow_mut().inputs.extend_from_slice(&invocation.read_only);
     let executable = Executable::find(invocation).or_panic();
     linux::check().or_panic();
@@ -209,7 +210,9 @@ fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory 
 
 /// Finds real executables, and panics if one of them cannot run.
 pub(super) fn find_all(paths: Vec<PathBuf>) -> Vec<Executable> {
-    let find =
-        |path: PathBuf| Executable::find(Invocation { program: path.into(), ..Invocation::default() }).or_panic();
+    let find = |path: PathBuf| {
+        super::require_executables();
+        Executable::find(Invocation { program: path.into(), ..Invocation::default() }).or_panic()
+    };
     paths.into_iter().map(find).collect()
 }

@@ -8,6 +8,7 @@ mod error;
 mod function;
 mod once;
 mod ordinary;
+mod platform;
 #[cfg(feature = "executables")]
 pub(crate) mod preparation;
 mod program;
@@ -20,6 +21,9 @@ pub(crate) use function::{FileSource, InitialFile};
 pub use function::{ProcessFunction, Restarts, RunsOnce};
 pub use once::once;
 pub use ordinary::{OrdinaryFault, OrdinaryMachine};
+#[cfg(feature = "executables")]
+pub use platform::require_executables;
+pub(crate) use platform::require_programs;
 #[cfg(feature = "tokio")]
 pub use program::tokio_sharing;
 pub use program::{Program, program, program_sharing};

@@ -201,7 +201,7 @@ where
     }
 
     fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {
-        linux::check().or_panic();
+        super::require_programs();
         #[cfg(feature = "executables")]
         tumult_executables::allow_children();
         let Self { main, arguments, environment, shares_statics, has_one_tokio_thread, .. } = self;

@@ -148,6 +148,7 @@ mod tests {
             Cause::Undecided { what: text() },
             Cause::Simulator { what: text() },
             Cause::Setup { message: text() },
+            Cause::Unsupported { message: text() },
             Cause::NotReady { what: text(), said: text() },
         ] {
             let failure = Failure { cause, at: Time::from_nanos(u64::MAX), process: Some("a".into()) };
