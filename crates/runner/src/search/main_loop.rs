@@ -377,11 +377,9 @@ impl Search {
         let (then, digest) = (self.expected?, &digests.first()?.1);
         let now = digest.trace;
         let held = if digest.failure.is_none() { " and passes" } else { "" };
+        let why = self.other_processor.as_deref().unwrap_or("the test or the code under test has changed since");
         (then != now).then(|| {
-            format!(
-                "the token was made from a run with trace {then}, but this run has trace {now}{held}: the test or the \
-                 code under test has changed since"
-            )
+            format!("the token was made from a run with trace {then}, but this run has trace {now}{held}: {why}")
         })
     }
 

@@ -61,6 +61,8 @@ impl Search {
             let caught =
                 self.state.while_doing("replaying pinned runs", || nearby.search(!self.bounds.is_exhaustive()));
             self.state.ledger().add(std::mem::take(&mut nearby.ledger));
+            let remark = token.other_processor().filter(|_| !nearby.has_same_trace);
+            let remark = remark.map(|why| format!(" ({why})")).unwrap_or_default();
             match caught {
                 Break(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config, place))),
                 Break(Caught::Symptom(run)) => passed.runs.push(run),
@@ -71,9 +73,9 @@ impl Search {
                 Continue(()) => match nearby.conclusion() {
                     Ok((run, how)) => {
                         passed.runs.push(run);
-                        passed.notes.push(format!("passed: {place} no longer fails and stays pinned; {how}"));
+                        passed.notes.push(format!("passed: {place}{remark} no longer fails and stays pinned; {how}"));
                     }
-                    Err(why) => self.state.ledger().miss(Obligation::Pin, place, &|| format!("{place} {why}")),
+                    Err(why) => self.state.ledger().miss(Obligation::Pin, place, &|| format!("{place}{remark} {why}")),
                 },
             }
         }
@@ -85,7 +87,10 @@ impl Search {
         // The report of the pinned run must be about that run, but a nearby one is shrunk.
         self.was_explained = failing == self.config;
         if !self.was_explained {
-            self.warnings.push("the code has changed, and the pinned run passes, but this nearby run fails".to_owned());
+            self.warnings.push(match &self.other_processor {
+                Some(why) => format!("the pinned run passes, but this nearby run fails: {why}"),
+                None => "the code has changed, and the pinned run passes, but this nearby run fails".to_owned(),
+            });
             self.expected = None;
         }
         let runner = Runner { config: failing, strategy: self.strategy, jobs: 1, ..runner.without_deadline() };

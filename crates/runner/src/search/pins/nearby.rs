@@ -58,7 +58,7 @@ pub(super) struct Nearby<'a> {
     runs_max: usize,
     /// The first passing run that has reached the pinned situation.
     reached: Option<PassedRun>,
-    has_same_trace: bool,
+    pub(super) has_same_trace: bool,
     /// A failure that the shrunk faults may have caused by themselves.
     other_failure: Option<Failure>,
     /// The problems of the pinned run itself. Its plan says nothing about the faults that the test declares today.

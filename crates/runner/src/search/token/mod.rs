@@ -18,6 +18,7 @@ mod files;
 #[cfg(test)]
 mod tests;
 
+use std::env::consts::ARCH;
 use std::fmt;
 use std::str::FromStr;
 
@@ -58,6 +59,10 @@ const REALISM: u64 = 24;
 const MUST_PASS: u64 = 25;
 const SITE: u64 = 26;
 const AUDIT: u64 = 27;
+const PROCESSOR: u64 = 28;
+
+/// The processor of a token without that section.
+const USUAL_PROCESSOR: &str = "x86_64";
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -100,6 +105,8 @@ pub(crate) struct Token {
     pub(crate) is_unexplained: bool,
     /// The version of tumult that made the token.
     pub(crate) made_by: String,
+    /// The architecture on which it was made.
+    pub(crate) processor: String,
     /// Tags of sections that this version does not know.
     pub(crate) unknown: Vec<u64>,
 }
@@ -125,6 +132,7 @@ impl Token {
             situation: None,
             is_unexplained: false,
             made_by: VERSION.to_owned(),
+            processor: ARCH.to_owned(),
             unknown: vec![],
         }
     }
@@ -208,6 +216,12 @@ impl Token {
         )))
     }
 
+    /// Returns the reason why its run may have another trace here in unchanged code.
+    pub(crate) fn other_processor(&self) -> Option<String> {
+        let then = &self.processor;
+        (then != ARCH).then(|| format!("it was made on {then}, and unmodified programs run differently on {ARCH}"))
+    }
+
     /// Returns warnings that the replayed run may differ from the run from which the token was made.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let mut warnings = vec![];
@@ -253,6 +267,7 @@ impl fmt::Display for Token {
             (MUST_PASS, self.must_pass.then(Vec::new)),
             (SITE, self.site.clone().map(String::into_bytes)),
             (AUDIT, self.audit.map(|it| postcard::to_allocvec(&it).expect("it is serializable"))),
+            (PROCESSOR, (self.processor != USUAL_PROCESSOR).then(|| self.processor.clone().into_bytes())),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -329,7 +344,8 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
     let made_by = input.text()?;
     let test = input.text()?;
     let seed = Seed(u64::from_le_bytes(input.take(8)?.try_into().ok()?));
-    let mut token = Token { made_by, ..Token::new(&test, seed, Schedule::default()) };
+    let mut token =
+        Token { made_by, processor: USUAL_PROCESSOR.to_owned(), ..Token::new(&test, seed, Schedule::default()) };
     while !input.0.is_empty() {
         let tag = input.varint()?;
         let bytes = input.bytes()?;
@@ -351,6 +367,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             MUST_PASS => token.must_pass = true,
             SITE => token.site = Some(std::str::from_utf8(bytes).ok()?.to_owned()),
             AUDIT => token.audit = Some(postcard::from_bytes(bytes).ok()?),
+            PROCESSOR => std::str::from_utf8(bytes).ok()?.clone_into(&mut token.processor),
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),
                 Err(error) => return Some(Err(refused(&error.to_string()))),

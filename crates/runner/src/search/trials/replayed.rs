@@ -92,6 +92,18 @@ fn replay_warns_if_the_trace_differs() {
     let file = File::new("other-token");
     let (passed, text) = child(&[line(&other, "")], &file.0);
     assert!(passed && text.contains("note: the token was made from a run with trace 0000000000000007"), "{text}");
+    assert!(text.contains("has changed since") && !text.contains("it was made on"), "{text}");
     let (passed, text) = child(&[line(&other, "it fails")], &file.0);
     assert!(!passed, "{text}");
+}
+
+#[test]
+fn replay_names_another_processor_only_if_the_trace_differs() {
+    let mut dice = Dice(0);
+    let (token, _) = (0..MANY).map(|_| random(&mut dice)).find(|made| made.1.is_none()).unwrap();
+    let same = Token { processor: "riscv64".into(), ..token };
+    let other = Token { trace: Some(TraceHash::from_bits(7)), ..same.clone() };
+    let file = File::new("other-processor");
+    let names_it = [same, other].map(|token| child(&[line(&token, "")], &file.0).1.contains("it was made on riscv64"));
+    assert_eq!(names_it, [false, true]);
 }
