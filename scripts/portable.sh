@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Type-checks the library for macOS and Windows, with the oldest supported Rust. Nothing is linked or run.
+# Type-checks a crate with each kind of test for macOS and Windows, with the oldest supported Rust. Then runs it here: as usual,
+# and linked statically, which is a platform without unmodified programs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -10,5 +11,12 @@ for target in aarch64-apple-darwin x86_64-pc-windows-msvc; do
   std=$(CONDA_OVERRIDE_WIN=10 scripts/conda.sh "rust-std-$target" "$oldest" --no-deps)
   sysroot=$(find "${std%/bin}" -type d -path '*/lib/rustlib')
   RUSTC=$rust/rustc RUSTFLAGS=--sysroot=${sysroot%/lib/rustlib} "$rust/cargo" check --quiet --target "$target" \
-    --target-dir "${CARGO_TARGET_DIR:-target}/portable" -p tumult-sim --features check,tokio,futures-io,protocols
+    --target-dir "${CARGO_TARGET_DIR:-target}/portable" -p tumult-platforms --all-targets
 done
+
+PATH=$(scripts/servers.sh redis):$PATH
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/target}/portable
+# These runs are short, so optimisation would only delay them.
+test=(cargo test --quiet -p tumult-platforms --test kinds --target x86_64-unknown-linux-gnu --config profile.dev.opt-level=0)
+scripts/skips.sh nothing "${test[@]}"
+RUSTFLAGS=-Ctarget-feature=+crt-static scripts/skips.sh 'programs|executables' "${test[@]}"

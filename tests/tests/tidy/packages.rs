@@ -30,6 +30,7 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-evidence",
         "tumult-browser",
         "tumult-statics",
+        "tumult-platforms",
         "tumult-programs",
         "tumult-executable-tests",
         "tumult-debugger-tests",
