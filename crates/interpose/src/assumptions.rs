@@ -39,6 +39,8 @@ pub enum Assumption {
     SignalReturn,
     /// The kernel has Syscall User Dispatch.
     CallTraps,
+    /// The kernel can trap system calls, the cycle counter and single steps on this processor.
+    ProcessorTraps,
 }
 
 /// One bit for each assumption that was found not to hold.
@@ -107,6 +109,11 @@ impl Assumption {
             Self::CallTraps => (
                 "this kernel lacks Syscall User Dispatch (Linux 5.11)",
                 "unmodified programs' raw system calls reach the real system",
+            ),
+            Self::ProcessorTraps => (
+                "Linux lacks some traps on this processor",
+                "unmodified programs' raw system calls reach the real system, and their loops without calls never yield \
+                 (docs/reference/limits.md#platforms)",
             ),
         }
     }

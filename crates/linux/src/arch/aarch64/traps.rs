@@ -4,7 +4,10 @@
 /// Whether the real system calls of a run can be audited.
 pub(crate) const CAN_AUDIT: bool = false;
 
-pub(crate) const fn verify_assumptions() {}
+/// Tells the user what is lost.
+pub(crate) fn verify_assumptions() {
+    tumult_interpose::Assumption::ProcessorTraps.verify(false);
+}
 
 pub(crate) const fn begin() {}
 
