@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Type-checks a crate with each kind of test for macOS and Windows, with the oldest supported Rust. Then runs it here: as usual,
-# and linked statically, which is a platform without unmodified programs.
+# and linked statically, which is a platform without unmodified programs. With `--check`, it runs nothing.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -10,9 +10,11 @@ for target in aarch64-apple-darwin x86_64-pc-windows-msvc; do
   # The package for Windows declares that system as its dependency.
   std=$(CONDA_OVERRIDE_WIN=10 scripts/conda.sh "rust-std-$target" "$oldest" --no-deps)
   sysroot=$(find "${std%/bin}" -type d -path '*/lib/rustlib')
-  RUSTC=$rust/rustc RUSTFLAGS=--sysroot=${sysroot%/lib/rustlib} "$rust/cargo" check --quiet --target "$target" \
-    --target-dir "${CARGO_TARGET_DIR:-target}/portable" -p tumult-platforms --all-targets
+  # Users see the warnings of a dependency that they name by its path.
+  RUSTC=$rust/rustc RUSTFLAGS="--sysroot=${sysroot%/lib/rustlib} --deny=warnings" "$rust/cargo" check --quiet \
+    --target "$target" --target-dir "${CARGO_TARGET_DIR:-target}/portable" -p tumult-platforms --all-targets
 done
+[ "${1:-}" != --check ] || exit 0
 
 PATH=$(scripts/servers.sh redis):$PATH
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/target}/portable

@@ -179,6 +179,7 @@ const FORMER_TIME: &str = "TUMULT_TIME_BUDGET";
 const KEPT: usize = 100;
 
 /// Set for worker processes, which run seeds for this process; the value names their parent.
+#[cfg(unix)]
 pub(super) const CHILD: &str = "TUMULT_CHILD";
 
 fn in_ci(lookup: Lookup<'_>) -> bool {

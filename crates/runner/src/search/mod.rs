@@ -53,6 +53,7 @@ mod time_limit;
 mod token;
 #[cfg(test)]
 mod trials;
+#[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has workers"))]
 mod worker;
 
 pub use announce::problem_line;
