@@ -18,8 +18,9 @@
 enum { CALLS = 24 };
 static unsigned long state;
 static char data[20000];
-// For ext4, a preallocated block is data or a hole, depending on whether it is cached.
-static int has_preallocated;
+// For ext4, a preallocated block is data or a hole, depending on whether it is cached. So is the last block after a hole
+// that ends exactly with the file, depending on the version of Linux.
+static int has_unclear_holes;
 
 static int below(int bound) {
     state = state * 6364136223846793005 + 1442695040888963407;
@@ -72,13 +73,13 @@ static void file_call(int *fds) {
     case 6: show_data(SHOW(read(fd, data, len), "read(%d,%d)", n, len)); break;
     case 7: show_data(SHOW(pread(fd, data, len, at), "pread(%d,%d,%d)", n, len, at)); break;
     case 8:
-        how = has_preallocated || below(2) ? ANY(SEEK_SET, SEEK_CUR, SEEK_END) : ANY(SEEK_DATA, SEEK_HOLE);
+        how = has_unclear_holes || below(2) ? ANY(SEEK_SET, SEEK_CUR, SEEK_END) : ANY(SEEK_DATA, SEEK_HOLE);
         SHOW(lseek(fd, at, how), "lseek(%d,%d,%d)", n, at, how);
         break;
     case 9: SHOW(ftruncate(fd, at), "ftruncate(%d,%d)", n, at); break;
     case 10:
         how = ANY(0, FALLOC_FL_KEEP_SIZE, FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE);
-        has_preallocated |= !(how & FALLOC_FL_PUNCH_HOLE);
+        has_unclear_holes |= !(how & FALLOC_FL_PUNCH_HOLE) || (!fstat(fd, &status) && at + len == status.st_size);
         SHOW(fallocate(fd, how, at, len), "fallocate(%d,%d,%d,%d)", n, how, at, len);
         break;
     case 11: case 12:
@@ -110,7 +111,7 @@ static void file_call(int *fds) {
 }
 
 static void files(void) {
-    mkdir("d", 0755), has_preallocated = 0;
+    mkdir("d", 0755), has_unclear_holes = 0;
     int fds[2] = {open("a", O_RDWR | O_CREAT, 0644), open("b", O_RDWR | O_CREAT, 0644)};
     for (int call = 0; call < CALLS; call++) memset(data, 'a' + call, sizeof data), file_call(fds);
     close(fds[0]), close(fds[1]), unlink("a"), unlink("b"), unlink("c"), unlink("d/a");
