@@ -7,6 +7,7 @@
 # Some features cannot run under valgrind:
 # - switches of the stack and the thread pointer: each hosted thread gets a kernel thread (TUMULT_HANDOVER=futex);
 # - traps of system calls and of the time-stamp counter: they are off (TUMULT_TRAPS=off);
+# - switches at atomic operations, which rewrite the running code: their tests are skipped;
 # - forked processes that change their personality: only tests without a search run;
 # - tests that pass invalid addresses to the real kernel on purpose: they are skipped.
 #
@@ -34,7 +35,8 @@ memcheck() {
 
 # Native code: the modules of the library that contain unsafe code.
 packages=(-p tumult-interpose -p tumult-runtime -p tumult-features)
-memcheck "$(executable tumult_interpose "${packages[@]}" --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel --skip atomics:: hook:: linux::
+memcheck "$(executable tumult_interpose "${packages[@]}" --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel \
+  --skip atomics:: --skip arch::x86_64::tests::stub_ hook:: linux::
 memcheck "$(executable tumult_runtime "${packages[@]}" --lib)" --quiet --test-threads=1 task:: runtime::
 memcheck "$(executable simulated "${packages[@]}" --test simulated)" --quiet --test-threads=1 spawn:: time:: own_thread::
 
