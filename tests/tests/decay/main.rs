@@ -42,6 +42,28 @@ fn pins_catch_nine_of_ten_edits_that_keep_the_bug_and_pass_after_the_fix() {
     assert!(missed.len() <= 5, "{missed:#?}");
 }
 
+/// One run in four draws the bad number, and each edit selects another one.
+#[tumult_sim::test(seeds = 100)]
+#[ignore = "planted: another test runs it"]
+fn planted_draw(sim: &mut tumult_sim::Sim) {
+    let bad = ["0", "1", "2", "3"].into_iter().position(has).unwrap() as u64;
+    sim.client("client", async move || assert!(tumult_sim::process::random_u64() % 4 != bad, "it is planted"));
+    sim.run();
+}
+
+#[test]
+fn nearby_runs_of_a_test_without_a_start_up_draw_other_numbers() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_, report) = child::run("planted_draw", &[("TUMULT_TEST_EDIT", "0")]);
+    let token = report.lines().find(|line| line.starts_with(" REPLAY ")).unwrap();
+    let pins = Regressions::read(&folder.path().join("tumult-tests"), "tumult-tests::decay::planted_draw");
+    pins.unwrap().pin(token, &[]).unwrap();
+    for edit in ["1", "2", "3"] {
+        let pins = ("TUMULT_REGRESSIONS", folder.path().to_str().unwrap());
+        assert!(child::run("planted_draw", &[("TUMULT_TEST_EDIT", edit), pins]).1.contains("this nearby run fails"));
+    }
+}
+
 /// Version 0.1.4 wrote these pins. They are never written again.
 #[test]
 fn pins_of_an_earlier_release_still_catch_their_bugs() {

@@ -167,11 +167,19 @@ impl Sim {
             }
         } else {
             self.end_interruptions();
+            self.redraw_after_start_up();
         }
         for process in last {
             self.run.world.borrow_mut().start(process);
         }
         true
+    }
+
+    /// Applies the redraws that wait for the end of the start-up, which may be empty.
+    fn redraw_after_start_up(&self) {
+        for redraw in self.config.search.split_redraws().1 {
+            redraws::schedule(&self.run, &self.hooks, *redraw);
+        }
     }
 
     /// Runs an ordinary program until it is loaded. Returns false if the run has failed.
@@ -204,9 +212,7 @@ impl Sim {
                 return false;
             }
         }
-        for redraw in self.config.search.split_redraws().1 {
-            redraws::schedule(&self.run, &self.hooks, *redraw);
-        }
+        self.redraw_after_start_up();
         if let Some(program) = self.startup.loaded {
             self.vary(program);
         }
