@@ -70,7 +70,8 @@ pub(crate) fn report(token: &Token, place: &Place<'_>) -> Result<(Record, Report
     let replayed = token.run(place, explain.as_slice())?;
     if replayed.passes {
         return Err(Error::new(format!(
-            "pin: {path} passes with this run, so there is nothing to pin; check out the commit at which it fails"
+            "pin: {path} passes with this run, so there is nothing to pin; check out the commit at which it fails, \
+             on the same architecture"
         )));
     }
     let record = replayed

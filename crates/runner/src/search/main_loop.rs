@@ -25,6 +25,7 @@ use super::ticker::Ticker;
 use super::token::Token;
 use super::worker::{self, SearchPosition, WorkerAction};
 use crate::text::visible;
+use tumult_base::judge::Obligation;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::plain_test::TestFailure;
@@ -229,6 +230,7 @@ impl Search {
         let determinism = DeterminismCheck { runner, subject: &self.subject, new_process, took: wall };
         let virtual_time = digests.iter().fold(Duration::ZERO, |sum, b| sum.saturating_add(b.1.virtual_time));
         let diverged = self.trace_warning(digests);
+        self.doubt_other_processor(digests);
         // A test binary contains the path of its checkout, so it differs on each machine.
         let compares_files = diverged.is_some() || !self.subject.is_ordinary();
         let files = digests.first().filter(|_| compares_files).map_or(&[][..], |(_, digest)| &digest.files);
@@ -381,6 +383,15 @@ impl Search {
         (then != now).then(|| {
             format!("the token was made from a run with trace {then}, but this run has trace {now}{held}: {why}")
         })
+    }
+
+    /// Warns of a token from another architecture, whose pass would look like a fix, unless its trace is the same here.
+    fn doubt_other_processor(&self, digests: &[(u64, RunDigest)]) {
+        let is_repeated = digests.first().is_some_and(|(_, digest)| self.expected == Some(digest.trace));
+        if let Some(why) = self.other_processor.as_ref().filter(|_| !is_repeated) {
+            let text = || format!("this may not be the token's run: {why}; replay it there, or try seeds here");
+            self.state.ledger().miss(Obligation::Pin, "the token", &text);
+        }
     }
 
     /// Repeats a sample of the runs. Returns the first case that differs, if any.

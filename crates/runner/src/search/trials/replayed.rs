@@ -6,6 +6,7 @@ use std::process::Command;
 use super::{Dice, random, search_of, small};
 use crate::search::token::Token;
 use tumult_base::ChoicesInternals as _;
+use tumult_base::judge::Obligation;
 use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
 
 /// Names a file for the new process. Each line has a token and the failure of its run.
@@ -106,4 +107,15 @@ fn replay_names_another_processor_only_if_the_trace_differs() {
     let file = File::new("other-processor");
     let names_it = [same, other].map(|token| child(&[line(&token, "")], &file.0).1.contains("it was made on riscv64"));
     assert_eq!(names_it, [false, true]);
+}
+
+#[test]
+fn pass_of_a_token_from_another_processor_is_doubted_unless_its_trace_is_the_same() {
+    let mut dice = Dice(0);
+    let (own, _) = (0..MANY).map(|_| random(&mut dice)).find(|made| made.1.is_none()).unwrap();
+    let doubts =
+        |token: Token| search_of(&token.to_string()).unwrap().run(small).ledger.misses(Obligation::Pin).count();
+    let traces = [own.trace, Some(TraceHash::from_bits(7)), None];
+    assert_eq!(traces.map(|trace| doubts(Token { trace, processor: "riscv64".into(), ..own.clone() })), [0, 1, 1]);
+    assert_eq!(traces.map(|trace| doubts(Token { trace, ..own.clone() })), [0; 3]);
 }
