@@ -66,6 +66,18 @@ mod executables {
     }
 
     #[tumult_sim::test(seeds = 2)]
+    fn required_by_a_process(sim: &mut Sim) {
+        sim.client("client", async || process::require_executables());
+        sim.run();
+    }
+
+    #[tumult_sim::test(seeds = 2)]
+    fn child_of_a_program(sim: &mut Sim) {
+        sim.client("client", process::program(|| drop(std::process::Command::new("true").status())));
+        sim.run();
+    }
+
+    #[tumult_sim::test(seeds = 2)]
     fn server(sim: &mut Sim) {
         tumult_servers::Redis::new("db").declare(sim);
         sim.client("client", async || ());

@@ -382,6 +382,7 @@ fn std_and_simulation_clocks_agree() {
 
 /// sled waits in such loops.
 #[test]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "only x86-64 suspends a loop without calls")]
 fn thread_that_waits_in_a_plain_loop_lets_other_threads_run() {
     let waits = || {
         let flag = Arc::new(AtomicU32::new(0));

@@ -11,4 +11,4 @@ use aarch64 as current;
 use x86_64 as current;
 
 pub(crate) use current::switch::{park, switch};
-pub(crate) use current::{PAGE_SIZE_MAX, jump_to, jump_to_result, page_size, traps};
+pub(crate) use current::{HAS_EXECUTABLES, PAGE_SIZE_MAX, jump_to, jump_to_result, page_size, traps};

@@ -11,9 +11,11 @@ use libc::pid_t;
 
 use super::proxy::spawn_main;
 use super::{Body, Proxy, Remote, check_handover};
+use crate::arch::HAS_EXECUTABLES;
 use crate::errno::Errno;
 use crate::thread::{self, Thread};
 use crate::wait;
+use tumult_runtime::runtime::{self, Cause};
 
 /// A remote process that has no program yet.
 pub trait Blank: Remote {
@@ -56,8 +58,12 @@ pub(crate) type Prepare = Box<dyn FnOnce(&Thread) -> Result<(), Errno>>;
 pub(crate) fn spawn(call: &str, paths: Vec<String>, inputs: Inputs, prepare: Prepare) -> Result<pid_t, Errno> {
     let parent = Proxy(thread::me().expect("a simulated thread makes the call"));
     parent.check_room_for_child().map_err(Errno)?;
+    if !HAS_EXECUTABLES {
+        let message = runtime::unsupported("the children of a program need x86-64 Linux with glibc");
+        parent.fail_with(Cause::Unsupported { message });
+    }
     let start = START_BLANK.get().ok_or_else(|| {
-        "enable the feature `executables` of tumult-sim, which needs x86-64, or declare the other program as a process of \
+        "enable the feature `executables` of tumult-sim, or declare the other program as a process of \
          the simulation, with `process::program`"
             .to_owned()
     });

@@ -147,6 +147,15 @@ pub enum Cause {
     },
 }
 
+/// Returns the message of [`Cause::Unsupported`] for a `need` that this platform does not meet.
+pub fn unsupported(need: &str) -> String {
+    use std::env::consts::{ARCH, OS};
+    format!(
+        "{need}, and a test that is linked dynamically, without Miri or a sanitizer; this one is built for {ARCH} {OS}, so \
+         run it elsewhere, for example in a container (docs/reference/platforms.md)"
+    )
+}
+
 /// The behaviour of a system that does not recover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -42,7 +42,7 @@ mod waker;
 pub use answers::{ANSWERS, read_clock};
 pub use edges::{Edge, Edges};
 pub use entered::{Guard, adopt, current, try_current, with};
-pub use failure::{Cause, Failure, FailureInternals, Stuck};
+pub use failure::{Cause, Failure, FailureInternals, Stuck, unsupported};
 pub use frame::{Origin, StackFrame};
 pub use function_names::normal_form;
 pub(crate) use futures::catch;

@@ -42,11 +42,12 @@ pub fn require_executables() {
 
 #[track_caller]
 fn refuse(need: &str) -> ! {
-    let message = format!(
-        "{need}, and a test that is linked dynamically, without Miri or a sanitizer; run the test there, for example in a \
-         container (docs/reference/platforms.md)"
-    );
-    assert!(runtime::try_current().is_some_and(|run| run.is_in_search.get()), "failed to declare a process: {message}");
-    let failure = Failure { cause: Cause::Unsupported { message }, at: Time::ZERO, process: None };
-    std::panic::resume_unwind(Box::new(RunFailed(failure)))
+    let message = runtime::unsupported(need);
+    let Some(run) = runtime::try_current().filter(|run| run.is_in_search.get()) else {
+        panic!("failed to declare a process: {message}")
+    };
+    let cause = Cause::Unsupported { message };
+    // In a process, the unwinding alone would count as its panic.
+    run.fail(cause.clone(), None);
+    std::panic::resume_unwind(Box::new(RunFailed(Failure { cause, at: Time::ZERO, process: None })))
 }

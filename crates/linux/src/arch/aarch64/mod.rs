@@ -5,6 +5,9 @@ pub(crate) mod traps;
 
 pub(crate) use tumult_interpose::fork::page_size;
 
+/// Whether a program can start children, which run as executables.
+pub(crate) const HAS_EXECUTABLES: bool = false;
+
 /// The largest size of a page.
 pub(crate) const PAGE_SIZE_MAX: usize = 64 << 10;
 

@@ -3,6 +3,9 @@
 pub(super) mod switch;
 pub(crate) mod traps;
 
+/// Whether a program can start children, which run as executables.
+pub(crate) const HAS_EXECUTABLES: bool = true;
+
 /// The largest size of a page.
 pub(crate) const PAGE_SIZE_MAX: usize = 4 << 10;
 
