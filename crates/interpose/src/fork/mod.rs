@@ -33,9 +33,7 @@ mod urgent;
 mod elsewhere;
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-pub use code::PremappedCode;
-#[cfg(answers_libc)]
-pub use code::page_size;
+pub use code::{PremappedCode, page_size};
 #[cfg(not(all(target_os = "linux", target_env = "gnu", not(miri))))]
 pub use elsewhere::{
     Forks, PremappedCode, SharedMemory, addresses_are_fixed, fix_addresses, fix_heap, is_readable_within,
