@@ -66,8 +66,8 @@ pub struct Search {
     pub(super) was_explained: bool,
     /// Trace hash of the run from which the token was made.
     pub(super) expected: Option<TraceHash>,
-    /// The remark that the token is from another architecture.
-    pub(super) other_processor: Option<String>,
+    /// The architecture of the token, if it is another one.
+    pub(super) other_architecture: Option<super::token::OtherArchitecture>,
     /// The executables and libraries of that run.
     pub(super) expected_files: FileHashes,
     pub(super) isolation: Isolation,
@@ -129,7 +129,7 @@ impl Search {
             replays: false,
             was_explained: false,
             expected: None,
-            other_processor: None,
+            other_architecture: None,
             expected_files: FileHashes::default(),
             isolation: Isolation::Auto,
             patience: PATIENCE,
@@ -396,7 +396,7 @@ impl Search {
         self.warnings = token.warnings();
         self.config = token.settings(&self.config)?;
         self.expected = token.trace;
-        self.other_processor = token.other_processor();
+        self.other_architecture = token.other_architecture();
         self.expected_files = token.files;
         self.bounds = Bounds::default();
         self.strategy = Strategy::Seeds;

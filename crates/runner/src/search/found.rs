@@ -103,6 +103,14 @@ pub(super) struct Failed {
     pub(super) page: Option<PathBuf>,
 }
 
+impl Failed {
+    /// Returns a failure that has only its message.
+    pub(super) fn unreported(case: u64, seed: Seed, failure: Failure) -> Self {
+        let (token, report, text) = (String::new(), Report::default(), failure.to_string());
+        Self { case, seed, config: None, evidence: None, failure, token, report, text, page: None }
+    }
+}
+
 impl Found {
     /// Returns the result of a search without runs.
     pub(super) fn nothing() -> Self {

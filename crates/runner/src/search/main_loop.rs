@@ -230,7 +230,7 @@ impl Search {
         let determinism = DeterminismCheck { runner, subject: &self.subject, new_process, took: wall };
         let virtual_time = digests.iter().fold(Duration::ZERO, |sum, b| sum.saturating_add(b.1.virtual_time));
         let diverged = self.trace_warning(digests);
-        self.doubt_other_processor(digests);
+        self.doubt_other_architecture(digests);
         // A test binary contains the path of its checkout, so it differs on each machine.
         let compares_files = diverged.is_some() || !self.subject.is_ordinary();
         let files = digests.first().filter(|_| compares_files).map_or(&[][..], |(_, digest)| &digest.files);
@@ -274,13 +274,13 @@ impl Search {
             b.failure.clone().map(|failure| (b.case(*case, position as u64, runner), failure))
         };
         let failed = if let Some((case, failure)) = digests.iter().enumerate().find_map(failing) {
-            // A test that will be skipped announces no failure, and leaves no page.
-            let is_skipped = matches!(failure.cause, Cause::Unsupported { .. });
-            if !is_skipped {
+            // A test that will be skipped announces no failure, and needs no report.
+            let diagnosed = if let Cause::Unsupported { .. } = failure.cause {
+                Box::new(Failed::unreported(case.number, case.config.seed, *failure))
+            } else {
                 self.state.note_failure(&self.subject, &case.config, &failure);
-            }
-            let folder = diagnosis.folder.filter(|_| !is_skipped);
-            let diagnosed = Diagnosis { folder, ..diagnosis }.of_failing(&case, &failure, &coverage);
+                diagnosis.of_failing(&case, &failure, &coverage)
+            };
             Some(Box::new(Failed { config: Some(Box::new(case.config)), ..*diagnosed }))
         } else {
             let differing = self.nondeterministic(&determinism, digests);
@@ -379,16 +379,17 @@ impl Search {
         let (then, digest) = (self.expected?, &digests.first()?.1);
         let now = digest.trace;
         let held = if digest.failure.is_none() { " and passes" } else { "" };
-        let why = self.other_processor.as_deref().unwrap_or("the test or the code under test has changed since");
+        let why = self.other_architecture.as_ref().map(ToString::to_string);
+        let why = why.as_deref().unwrap_or("the test or the code under test has changed since");
         (then != now).then(|| {
             format!("the token was made from a run with trace {then}, but this run has trace {now}{held}: {why}")
         })
     }
 
     /// Warns of a token from another architecture, whose pass would look like a fix, unless its trace is the same here.
-    fn doubt_other_processor(&self, digests: &[(u64, RunDigest)]) {
+    fn doubt_other_architecture(&self, digests: &[(u64, RunDigest)]) {
         let is_repeated = digests.first().is_some_and(|(_, digest)| self.expected == Some(digest.trace));
-        if let Some(why) = self.other_processor.as_ref().filter(|_| !is_repeated) {
+        if let Some(why) = self.other_architecture.as_ref().filter(|_| !is_repeated) {
             let text = || format!("this may not be the token's run: {why}; replay it there, or try seeds here");
             self.state.ledger().miss(Obligation::Pin, "the token", &text);
         }

@@ -184,6 +184,13 @@ impl Session {
         Search { bug: self.mode.as_ref().map(|mode| mode.symptoms), ..search }
     }
 
+    /// Prints the warnings, unless `cargo tumult run` lists them below its table.
+    pub(super) fn warn(&self, judgement: &Judgement) {
+        if std::env::var_os(INVOCATION).is_none() {
+            warn(&self.subject.path, judgement);
+        }
+    }
+
     /// Writes the summary and the journal, and fails the test unless the judge passes it. `shows`
     /// selects the passing run that represents the test.
     ///
@@ -240,10 +247,7 @@ impl Session {
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();
-        // `cargo tumult run` lists the warnings below its table.
-        if std::env::var_os(INVOCATION).is_none() {
-            warn(&self.subject.path, &judgement);
-        }
+        self.warn(&judgement);
         // Only the failure of a run satisfies `#[should_panic]`.
         if self.expected_panic.is_none() {
             enforce(&self.subject.path, &judgement);

@@ -2,9 +2,9 @@
 //!
 //! The standard harness cannot skip a test that has begun. So the test passes with a warning, and its result has no seeds.
 
-use super::announce::{enforce, warn};
+use super::announce::enforce;
 use super::found::Found;
-use super::result_files::{Extras, INVOCATION};
+use super::result_files::Extras;
 use super::session::Session;
 use tumult_base::judge::{Judgement, Problem, Severity};
 
@@ -26,10 +26,7 @@ impl Session {
         if let Err(error) = self.write_results(&self.summary(&nothing, None, judgement.passes), &extras, None) {
             eprintln!("note: {error}");
         }
-        // `cargo tumult run` lists the warnings below its table.
-        if std::env::var_os(INVOCATION).is_none() {
-            warn(&self.subject.path, &judgement);
-        }
+        self.warn(&judgement);
         match self.expected_panic {
             None => enforce(&self.subject.path, &judgement),
             Some(expected) if judgement.passes => {

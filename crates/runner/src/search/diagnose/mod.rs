@@ -126,7 +126,7 @@ impl Diagnosis<'_> {
                 plan: describe_faults(&recorded.faults),
                 ..describe_causes(&case.config, &recorded, &recorded, &failure, vec![])
             };
-            let is_mistake = matches!(failure.cause, Cause::Setup { .. } | Cause::Unsupported { .. });
+            let is_mistake = matches!(failure.cause, Cause::Setup { .. });
             let sound = if is_mistake { "not replayed: the test cannot run" } else { "no: the run does not replay" };
             let details = Details { sound: format!("{sound}, see WHAT"), ..details };
             let case = Case { config: with_explicit_plan(&case.config, &recorded), ..case.clone() };

@@ -61,7 +61,7 @@ impl Search {
             let caught =
                 self.state.while_doing("replaying pinned runs", || nearby.search(!self.bounds.is_exhaustive()));
             self.state.ledger().add(std::mem::take(&mut nearby.ledger));
-            let remark = token.other_processor().filter(|_| !nearby.has_same_trace);
+            let remark = token.other_architecture().filter(|_| !nearby.has_same_trace);
             let remark = remark.map(|why| format!(" ({why})")).unwrap_or_default();
             match caught {
                 Break(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config, place))),
@@ -87,7 +87,7 @@ impl Search {
         // The report of the pinned run must be about that run, but a nearby one is shrunk.
         self.was_explained = failing == self.config;
         if !self.was_explained {
-            self.warnings.push(match &self.other_processor {
+            self.warnings.push(match &self.other_architecture {
                 Some(why) => format!("the pinned run passes, but this nearby run fails: {why}"),
                 None => "the code has changed, and the pinned run passes, but this nearby run fails".to_owned(),
             });

@@ -59,10 +59,10 @@ const REALISM: u64 = 24;
 const MUST_PASS: u64 = 25;
 const SITE: u64 = 26;
 const AUDIT: u64 = 27;
-const PROCESSOR: u64 = 28;
+const ARCHITECTURE: u64 = 28;
 
-/// The processor of a token without that section.
-const USUAL_PROCESSOR: &str = "x86_64";
+/// The architecture of a token without that section.
+const USUAL_ARCHITECTURE: &str = "x86_64";
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -106,9 +106,19 @@ pub(crate) struct Token {
     /// The version of tumult that made the token.
     pub(crate) made_by: String,
     /// The architecture on which it was made.
-    pub(crate) processor: String,
+    pub(crate) architecture: String,
     /// Tags of sections that this version does not know.
     pub(crate) unknown: Vec<u64>,
+}
+
+/// The architecture of a token that was made elsewhere. It prints as the reason why unchanged code can have another trace.
+#[derive(Clone, Debug)]
+pub(crate) struct OtherArchitecture(String);
+
+impl std::fmt::Display for OtherArchitecture {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "it was made on {}, and a run can differ on {ARCH}", self.0)
+    }
 }
 
 impl Token {
@@ -132,7 +142,7 @@ impl Token {
             situation: None,
             is_unexplained: false,
             made_by: VERSION.to_owned(),
-            processor: ARCH.to_owned(),
+            architecture: ARCH.to_owned(),
             unknown: vec![],
         }
     }
@@ -216,10 +226,9 @@ impl Token {
         )))
     }
 
-    /// Returns the reason why its run may have another trace here in unchanged code.
-    pub(crate) fn other_processor(&self) -> Option<String> {
-        let then = &self.processor;
-        (then != ARCH).then(|| format!("it was made on {then}, and unmodified programs run differently on {ARCH}"))
+    /// Returns its architecture, unless that is the present one.
+    pub(crate) fn other_architecture(&self) -> Option<OtherArchitecture> {
+        (self.architecture != ARCH).then(|| OtherArchitecture(self.architecture.clone()))
     }
 
     /// Returns warnings that the replayed run may differ from the run from which the token was made.
@@ -267,7 +276,7 @@ impl fmt::Display for Token {
             (MUST_PASS, self.must_pass.then(Vec::new)),
             (SITE, self.site.clone().map(String::into_bytes)),
             (AUDIT, self.audit.map(|it| postcard::to_allocvec(&it).expect("it is serializable"))),
-            (PROCESSOR, (self.processor != USUAL_PROCESSOR).then(|| self.processor.clone().into_bytes())),
+            (ARCHITECTURE, (self.architecture != USUAL_ARCHITECTURE).then(|| self.architecture.clone().into_bytes())),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -345,7 +354,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
     let test = input.text()?;
     let seed = Seed(u64::from_le_bytes(input.take(8)?.try_into().ok()?));
     let mut token =
-        Token { made_by, processor: USUAL_PROCESSOR.to_owned(), ..Token::new(&test, seed, Schedule::default()) };
+        Token { made_by, architecture: USUAL_ARCHITECTURE.to_owned(), ..Token::new(&test, seed, Schedule::default()) };
     while !input.0.is_empty() {
         let tag = input.varint()?;
         let bytes = input.bytes()?;
@@ -367,7 +376,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             MUST_PASS => token.must_pass = true,
             SITE => token.site = Some(std::str::from_utf8(bytes).ok()?.to_owned()),
             AUDIT => token.audit = Some(postcard::from_bytes(bytes).ok()?),
-            PROCESSOR => std::str::from_utf8(bytes).ok()?.clone_into(&mut token.processor),
+            ARCHITECTURE => std::str::from_utf8(bytes).ok()?.clone_into(&mut token.architecture),
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),
                 Err(error) => return Some(Err(refused(&error.to_string()))),

@@ -99,23 +99,23 @@ fn replay_warns_if_the_trace_differs() {
 }
 
 #[test]
-fn replay_names_another_processor_only_if_the_trace_differs() {
+fn replay_names_another_architecture_only_if_the_trace_differs() {
     let mut dice = Dice(0);
     let (token, _) = (0..MANY).map(|_| random(&mut dice)).find(|made| made.1.is_none()).unwrap();
-    let same = Token { processor: "riscv64".into(), ..token };
+    let same = Token { architecture: "riscv64".into(), ..token };
     let other = Token { trace: Some(TraceHash::from_bits(7)), ..same.clone() };
-    let file = File::new("other-processor");
+    let file = File::new("other-architecture");
     let names_it = [same, other].map(|token| child(&[line(&token, "")], &file.0).1.contains("it was made on riscv64"));
     assert_eq!(names_it, [false, true]);
 }
 
 #[test]
-fn pass_of_a_token_from_another_processor_is_doubted_unless_its_trace_is_the_same() {
+fn pass_of_a_token_from_another_architecture_is_doubted_unless_its_trace_is_the_same() {
     let mut dice = Dice(0);
     let (own, _) = (0..MANY).map(|_| random(&mut dice)).find(|made| made.1.is_none()).unwrap();
     let doubts =
         |token: Token| search_of(&token.to_string()).unwrap().run(small).ledger.misses(Obligation::Pin).count();
     let traces = [own.trace, Some(TraceHash::from_bits(7)), None];
-    assert_eq!(traces.map(|trace| doubts(Token { trace, processor: "riscv64".into(), ..own.clone() })), [0, 1, 1]);
+    assert_eq!(traces.map(|trace| doubts(Token { trace, architecture: "riscv64".into(), ..own.clone() })), [0, 1, 1]);
     assert_eq!(traces.map(|trace| doubts(Token { trace, ..own.clone() })), [0; 3]);
 }
