@@ -19,12 +19,14 @@
 //!
 //! With the `workloads` feature, the `workloads` module adds clients that check a server's guarantees, and
 //! `clients` provides the connections that they use. The feature also lets searches compare the data of `PostgreSQL`,
-//! `MariaDB` and Redis.
+//! `MariaDB` and Redis, and `Database` extends that to servers that are no presets.
 //!
 //! The servers must be installed, and the test must run on x86-64 Linux with glibc.
 
 #[cfg(feature = "workloads")]
 pub mod clients;
+#[cfg(feature = "workloads")]
+mod database;
 #[cfg(feature = "workloads")]
 mod dump;
 mod etcd;
@@ -39,6 +41,8 @@ mod servers;
 #[cfg(feature = "workloads")]
 pub mod workloads;
 
+#[cfg(feature = "workloads")]
+pub use database::Database;
 #[cfg(feature = "workloads")]
 pub use dump::ROWS_MAX;
 pub use etcd::Etcd;

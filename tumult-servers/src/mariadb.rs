@@ -159,7 +159,9 @@ impl MariaDb {
         let server = server.ready_on_output("ready for connections");
         let node = Node::declare(sim, &self.name, ENDPOINT, server);
         #[cfg(feature = "workloads")]
-        crate::dump::declare(sim, &node, crate::dump::mariadb);
+        crate::dump::declare(sim, (node.process(), node.address()), |at, scope| {
+            crate::dump::mariadb(at, scope, ["root", ""])
+        });
         Servers::new(vec![node])
     }
 }

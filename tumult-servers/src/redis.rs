@@ -133,7 +133,9 @@ impl Redis {
         #[cfg(feature = "workloads")]
         {
             let password = self.options.get("requirepass").map(str::to_owned);
-            crate::dump::declare(sim, &nodes[0], move |at, scope| crate::dump::redis(at, scope, password.as_deref()));
+            crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
+                crate::dump::redis(at, scope, password.as_deref())
+            });
         }
         for name in self.names("replica", self.replicas) {
             let replica = server(&name, &format!("replicaof {} {}\n", self.name, ENDPOINT.port))

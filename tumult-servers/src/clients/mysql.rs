@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::{Buf as _, BytesMut};
+use sha1_smol::Sha1;
 
 use super::Error;
 use super::stream::{Stream, malformed};
@@ -12,6 +13,9 @@ const CAPABILITIES: u32 = 0x200 | 0x8000 | 0x8_0000;
 /// The length of a packet that continues in the next one.
 const MAX_LEN: usize = 0xff_ffff;
 const UTF8: u8 = 45;
+/// The method of authentication, and the length of its salt.
+const METHOD: &[u8] = b"mysql_native_password\0";
+const SALT_LEN: usize = 20;
 const QUERY: u8 = 3;
 /// The first bytes of packets, and the marker of a column without a value.
 const OK: u8 = 0;
@@ -21,18 +25,26 @@ const ERROR: u8 = 0xff;
 /// The codes of a changed record, a time-out of a lock and a deadlock.
 const CONFLICTS: [u16; 3] = [1020, 1205, 1213];
 
-/// A connection to `MariaDB` or `MySQL` as `root`, with no database selected.
+/// A connection to `MariaDB` or `MySQL`, with no database selected.
 #[derive(Debug)]
 pub struct MysqlClient(Stream);
 
 impl MysqlClient {
-    /// Connects to `host:port`. Every wait for the server times out after `timeout`.
+    /// Connects to `host:port` as `root`. Every wait for the server times out after `timeout`.
     ///
     /// # Errors
     /// Returns an error if the server is unreachable, or does not accept `root` without a password.
     pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
+        Self::connect_as(address, "root", "", timeout)
+    }
+
+    /// Connects as a `user` whose `password` is empty or has the method `mysql_native_password`, the default of `MariaDB`.
+    ///
+    /// # Errors
+    /// Returns an error if the server is unreachable, or does not accept the user.
+    pub fn connect_as(address: &str, user: &str, password: &str, timeout: Duration) -> Result<Self, Error> {
         let mut client = Self(Stream::connect(address, timeout)?);
-        client.log_in().map_err(Error::before_commit)?;
+        client.log_in(user, password).map_err(Error::before_commit)?;
         Ok(client)
     }
 
@@ -54,16 +66,20 @@ impl MysqlClient {
             .collect()
     }
 
-    fn log_in(&mut self) -> Result<(), Error> {
-        self.receive()?;
+    fn log_in(&mut self, user: &str, password: &str) -> Result<(), Error> {
+        let salt = salt_of(&self.receive()?).ok_or_else(|| malformed("MySQL", "the greeting is cut off"))?;
         let head = [&CAPABILITIES.to_le_bytes()[..], &(MAX_LEN as u32).to_le_bytes(), &[UTF8], &[0; 23]].concat();
-        self.send(1, &[&head[..], b"root\0\0mysql_native_password\0"].concat())?;
-        if self.receive()?.first() == Some(&END) {
-            // The server has chosen another method, in which the empty password is empty too.
-            self.send(3, &[])?;
-            self.receive()?;
+        let proof = proof_of(password, &salt);
+        self.send(1, &[&head[..], user.as_bytes(), &[0, proof.len() as u8], &proof, METHOD].concat())?;
+        let reply = self.receive()?;
+        let [END, ref other @ ..] = reply[..] else { return Ok(()) };
+        // The server has chosen another salt or another method. In each of these, the empty password is empty too.
+        match other.strip_prefix(METHOD).and_then(|salt| salt.get(..SALT_LEN)) {
+            Some(salt) => self.send(3, &proof_of(password, salt))?,
+            None if password.is_empty() => self.send(3, &[])?,
+            None => return Err(Error::Unexpected("the user needs the method `mysql_native_password`".into())),
         }
-        Ok(())
+        self.receive().map(drop)
     }
 
     fn send(&mut self, sequence: u8, payload: &[u8]) -> Result<(), Error> {
@@ -100,6 +116,22 @@ impl MysqlClient {
             }
         }
     }
+}
+
+/// Returns the salt of a greeting. Its two parts follow the server's version, at fixed distances.
+fn salt_of(greeting: &[u8]) -> Option<Vec<u8>> {
+    let rest = greeting.splitn(2, |byte| *byte == 0).nth(1)?;
+    Some([rest.get(4..12)?, rest.get(31..43)?].concat())
+}
+
+/// Returns the bytes with which a client proves that it knows a password.
+fn proof_of(password: &str, salt: &[u8]) -> Vec<u8> {
+    if password.is_empty() {
+        return vec![];
+    }
+    let hash = |bytes: &[u8]| Sha1::from(bytes).digest().bytes();
+    let once = hash(password.as_bytes());
+    once.iter().zip(hash(&[salt, &hash(&once)].concat())).map(|(a, b)| a ^ b).collect()
 }
 
 /// Splits a row. Each column begins with its length, or with a byte that gives the width of the length.

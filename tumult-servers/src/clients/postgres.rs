@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator as _;
+use postgres_protocol::authentication::md5_hash;
+use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Message};
 use postgres_protocol::message::frontend;
 
@@ -27,14 +29,16 @@ impl PostgresClient {
         Self::connect_with(address, &[("user", "postgres")], timeout)
     }
 
-    /// Connects with the given session parameters, such as `user` and `database`.
+    /// Connects with the given session parameters, such as `user`, `password` and `database`.
     ///
     /// # Errors
     /// Returns the same errors as [`connect`](Self::connect).
     pub fn connect_with(address: &str, parameters: &[(&str, &str)], timeout: Duration) -> Result<Self, Error> {
         let (mut client, mut message) = (Self(Stream::connect(address, timeout)?), BytesMut::new());
-        frontend::startup_message(parameters.iter().copied(), &mut message)?;
-        client.exchange(&message).map_err(Error::before_commit)?;
+        let value = |name: &str| parameters.iter().find(|(key, _)| *key == name).map(|(_, value)| value.as_bytes());
+        let login = Login { user: value("user").unwrap_or_default(), password: value("password"), scram: None };
+        frontend::startup_message(parameters.iter().copied().filter(|(key, _)| *key != "password"), &mut message)?;
+        client.exchange(&message, login).map_err(Error::before_commit)?;
         Ok(client)
     }
 
@@ -46,11 +50,11 @@ impl PostgresClient {
     pub fn query(&mut self, sql: &str) -> Result<Vec<Vec<String>>, Error> {
         let mut message = BytesMut::new();
         frontend::query(sql, &mut message)?;
-        self.exchange(&message)
+        self.exchange(&message, Login::default())
     }
 
     /// Sends a message, and receives messages until the server is ready for the next query.
-    fn exchange(&mut self, message: &[u8]) -> Result<Vec<Vec<String>>, Error> {
+    fn exchange(&mut self, message: &[u8], mut login: Login<'_>) -> Result<Vec<Vec<String>>, Error> {
         let invalid = |error| malformed("PostgreSQL", error);
         self.0.send(message)?;
         let (mut rows, mut error) = (vec![], None);
@@ -63,16 +67,42 @@ impl PostgresClient {
                 Message::DataRow(row) => rows.push(columns(&row).map_err(invalid)?),
                 Message::ErrorResponse(response) => error = Some(error_of(&response).map_err(invalid)?),
                 Message::ReadyForQuery(_) => return error.map_or(Ok(rows), Err),
-                Message::AuthenticationCleartextPassword
-                | Message::AuthenticationMd5Password(_)
-                | Message::AuthenticationSasl(_) => {
-                    let reason =
-                        "the server asks for a password: allow the user `postgres` with `trust` in pg_hba.conf";
-                    return Err(Error::Unexpected(reason.into()));
-                }
-                _ => {}
+                other => login.answer(&other)?.iter().try_for_each(|answer| self.0.send(answer))?,
             }
         }
+    }
+}
+
+/// The state of an authentication.
+#[derive(Default)]
+struct Login<'a> {
+    user: &'a [u8],
+    password: Option<&'a [u8]>,
+    scram: Option<ScramSha256>,
+}
+
+impl Login<'_> {
+    /// Returns the answer to a message, if that is a request for the password.
+    fn answer(&mut self, request: &Message) -> Result<Option<BytesMut>, Error> {
+        let reason = "the server asks for a password: allow the user `postgres` with `trust` in pg_hba.conf";
+        let (password, mut answer) =
+            (|| self.password.ok_or_else(|| Error::Unexpected(reason.into())), BytesMut::new());
+        match (request, &mut self.scram) {
+            (Message::AuthenticationCleartextPassword, _) => frontend::password_message(password()?, &mut answer)?,
+            (Message::AuthenticationMd5Password(body), _) => {
+                frontend::password_message(md5_hash(self.user, password()?, body.salt()).as_bytes(), &mut answer)?;
+            }
+            (Message::AuthenticationSasl(_), scram) => {
+                let scram = scram.insert(ScramSha256::new(password()?, ChannelBinding::unsupported()));
+                frontend::sasl_initial_response(SCRAM_SHA_256, scram.message(), &mut answer)?;
+            }
+            (Message::AuthenticationSaslContinue(body), Some(scram)) => {
+                scram.update(body.data())?;
+                frontend::sasl_response(scram.message(), &mut answer)?;
+            }
+            _ => return Ok(None),
+        }
+        Ok(Some(answer))
     }
 }
 

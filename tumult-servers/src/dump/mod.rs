@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use tumult_sim::Sim;
 use tumult_sim::data::{Data, Row, Scope};
+use tumult_sim::{Process, Sim};
 
 use crate::clients::{Error, MysqlClient, PostgresClient, RedisClient};
-use crate::servers::Node;
 
 /// The limit for each wait, in virtual time.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -16,19 +15,19 @@ pub const ROWS_MAX: usize = 50_000;
 /// Lets searches call `read` with the address of a server.
 pub(crate) fn declare(
     sim: &mut Sim,
-    server: &Node,
+    (server, address): (Process, String),
     read: impl Fn(&str, Scope) -> Result<Data, Error> + Send + Sync + 'static,
 ) {
-    let address = server.address();
     let describe = |error| format!("reading the data failed: {error}");
-    sim.data_of(server.process(), move |scope| read(&address, scope).map_err(describe));
+    sim.data_of(server, move |scope| read(&address, scope).map_err(describe));
 }
 
-/// Reads all databases as a `user` without a password, beginning with `first`.
-pub(crate) fn postgres(address: &str, scope: Scope, [user, first]: [&str; 2]) -> Result<Data, Error> {
+/// Reads all databases as a `user`, beginning with `first`.
+pub(crate) fn postgres(address: &str, scope: Scope, [user, password, first]: [&str; 3]) -> Result<Data, Error> {
     let mut data = Data::default();
     let mut read = |database: &str| {
-        let mut client = PostgresClient::connect_with(address, &[("user", user), ("database", database)], TIMEOUT)?;
+        let session = [("user", user), ("password", password), ("database", database)];
+        let mut client = PostgresClient::connect_with(address, &session, TIMEOUT)?;
         let catalogues = [include_str!("postgres.sql"), include_str!("postgres_schema.sql")];
         read_tables(&mut data, scope, catalogues, |sql| client.query(sql)).map(|()| client)
     };
@@ -40,8 +39,8 @@ pub(crate) fn postgres(address: &str, scope: Scope, [user, first]: [&str; 2]) ->
     Ok(data)
 }
 
-pub(crate) fn mariadb(address: &str, scope: Scope) -> Result<Data, Error> {
-    let (mut data, mut client) = (Data::default(), MysqlClient::connect(address, TIMEOUT)?);
+pub(crate) fn mariadb(address: &str, scope: Scope, [user, password]: [&str; 2]) -> Result<Data, Error> {
+    let (mut data, mut client) = (Data::default(), MysqlClient::connect_as(address, user, password, TIMEOUT)?);
     let catalogues = [include_str!("mariadb.sql"), include_str!("mariadb_schema.sql")];
     read_tables(&mut data, scope, catalogues, |sql| client.query(sql))?;
     Ok(data)
@@ -73,7 +72,7 @@ fn read_tables(
     Ok(())
 }
 
-/// Reads all keys. The `password` is written as in a configuration file.
+/// Reads all keys. The `password`, which can follow a user, is written as in a configuration file.
 pub(crate) fn redis(address: &str, scope: Scope, password: Option<&str>) -> Result<Data, Error> {
     let (mut data, mut client) = (Data::default(), RedisClient::connect(address, TIMEOUT)?);
     data.may_be_cache = true;

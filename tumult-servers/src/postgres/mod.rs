@@ -210,7 +210,9 @@ impl Postgres {
         {
             let Login { user, password, database } = self.login.clone();
             let user = if password.is_some() { "tumult_check".into() } else { user };
-            crate::dump::declare(sim, &nodes[0], move |at, scope| crate::dump::postgres(at, scope, [&user, &database]));
+            crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
+                crate::dump::postgres(at, scope, [&user, "", &database])
+            });
         }
         if self.standby.is_some() {
             // The files of a server that was shut down are a valid base backup.
