@@ -7,7 +7,7 @@
 # Advisories need a database from the network: `cargo deny check advisories`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,interpose,journal,kernel,linux,protocols,runner,runtime,scenario})
+libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,images,interpose,journal,kernel,linux,protocols,runner,runtime,scenario})
 
 if ! cargo deny --version >/dev/null 2>&1; then
   PATH=$(scripts/conda.sh cargo-deny 0.19.0):$PATH
@@ -66,6 +66,6 @@ cp --parents --recursive --dereference --preserve=timestamps "${libraries[@]}" "
 cd "$target/libraries"
 sed -i '/^\[dev-dependencies\]/,/^\[/{/^\[dev-dependencies\]/d;/^\[/!d}; /^\[\[bench\]\]/,/^$/d' {tumult-*,crates/*}/Cargo.toml
 RUSTC_BOOTSTRAP=1 cargo update --quiet -Z direct-minimal-versions
-features=check,executables,tokio,futures-io,proptest,protocols,regex,toon
+features=check,images,tokio,futures-io,proptest,protocols,regex,toon
 RUSTC=$rustc CARGO_TARGET_DIR=$target "$(dirname "$rustc")/cargo" check --quiet --workspace --features "tumult-sim/${features//,/,tumult-sim/}"
 echo "The libraries compile with $("$rustc" --version) and their oldest dependencies."

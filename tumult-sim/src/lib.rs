@@ -98,6 +98,7 @@
 //! | `simulated-libc` (default) | on Linux with glibc, simulates libc's time and entropy: `Instant::now()`, `rand`, `HashMap` |
 //! | `programs` | runs unmodified programs: [`process::program`] |
 //! | `executables` | includes `programs`, and runs Linux executables: `process::command` |
+//! | `images` | includes `executables`, and runs container images: `process::image` |
 //! | `tokio` | includes `programs`, adds `process::tokio`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |

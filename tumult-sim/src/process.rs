@@ -8,7 +8,8 @@
 //!   crate;
 //! - `tokio_multi_thread` and `tokio` (feature `tokio`): an async closure on a regular tokio runtime, with worker threads
 //!   as under `#[tokio::main]`, or with one thread as under `#[tokio::test]`;
-//! - `command` (feature `executables`): a Linux executable in any language.
+//! - `command` (feature `executables`): a Linux executable in any language, or with `image` (feature `images`) a
+//!   container image.
 //!
 //! A function that owns a value, such as the receiver of a channel, can run only once. Pass the future itself to
 //! [`Sim::client`](crate::Sim::client), use `tokio_once`, or wrap a plain function in [`once`].
@@ -17,6 +18,8 @@
 //! (docs/reference/platforms.md).
 
 pub use tumult_base::ProcessId;
+#[cfg(feature = "images")]
+pub use tumult_scenario::process::image;
 #[cfg(feature = "executables")]
 pub use tumult_scenario::process::{Command, command, require_executables};
 pub use tumult_scenario::process::{

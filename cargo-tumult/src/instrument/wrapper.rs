@@ -8,10 +8,11 @@ use super::{FLAGS, OBJECT, WRAPPER};
 use crate::error::Error;
 
 /// The packages of the simulator, without `tumult-`.
-const SIMULATOR: [&str; 12] = [
+const SIMULATOR: [&str; 13] = [
     "base",
     "check",
     "executables",
+    "images",
     "interpose",
     "journal",
     "kernel",

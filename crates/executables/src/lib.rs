@@ -58,4 +58,16 @@ pub struct Invocation {
     pub user: Option<String>,
     /// Whether `cpuid` describes a fixed processor.
     pub has_fixed_cpuid: bool,
+    /// The account, if the machine runs a container image. The program is then a file of that image, the environment is
+    /// complete, and `user` and `read_only` do not count.
+    pub in_image: Option<Account>,
+}
+
+/// The IDs with which a process of a container image starts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Account {
+    /// The user and its group.
+    pub owner: (u32, u32),
+    /// Its supplementary groups.
+    pub groups: Vec<u32>,
 }

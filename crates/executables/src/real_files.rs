@@ -5,6 +5,7 @@ use std::fs::{File, Metadata};
 use std::io;
 #[cfg(unix)]
 use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The version of a file or folder: its inode, its length, and the times of its last changes. Each write changes it, and
@@ -57,6 +58,18 @@ pub fn is_executable(file: &Metadata) -> bool {
     return file.mode() & 0o100 != 0;
     #[cfg(not(unix))]
     file.is_dir()
+}
+
+/// Creates a folder that only this user can read, because caches contain passwords.
+///
+/// # Errors
+/// Those of `mkdir`.
+pub fn create_private(folder: &Path) -> io::Result<()> {
+    folder.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    let mut builder = std::fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(folder)
 }
 
 /// Maps a file of the cache, an executable or a library into memory, for the rest of the process.

@@ -57,6 +57,23 @@ impl Ids {
     }
 }
 
+/// The user and the group of an executable that has the set-user-ID or the set-group-ID bit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SetIds {
+    user: Option<u32>,
+    group: Option<u32>,
+}
+
+impl SetIds {
+    pub(crate) fn of(file: &libc::stat64) -> Self {
+        let has = |bits| file.st_mode & bits == bits;
+        Self {
+            user: has(libc::S_ISUID).then_some(file.st_uid),
+            group: has(libc::S_ISGID | libc::S_IXGRP).then_some(file.st_gid),
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Credentials {
     pub(crate) user: Ids,
@@ -147,7 +164,19 @@ impl Credentials {
         }
     }
 
-    /// Handles `execve`. No file raises privileges, as on a file system that is mounted with `nosuid`.
+    pub(crate) fn set_groups(&mut self, id: u32, others: &[u32]) {
+        (self.group, self.groups) = (Ids { real: id, effective: id, saved: id, for_files: id }, others.to_vec());
+    }
+
+    /// Takes the IDs of a new program.
+    pub(crate) fn take(&mut self, ids: SetIds) {
+        self.user.effective = ids.user.unwrap_or(self.user.effective);
+        self.group.effective = ids.group.unwrap_or(self.group.effective);
+        self.ambient = 0;
+        self.on_new_program();
+    }
+
+    /// Handles `execve`.
     pub(crate) fn on_new_program(&mut self) {
         for ids in [&mut self.user, &mut self.group] {
             (ids.saved, ids.for_files) = (ids.effective, ids.effective);

@@ -49,11 +49,13 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    pub(super) fn new(key: &Key, environment: &[(String, String)]) -> Self {
+    /// A process of an image gets the name of its `container` instead of the usual variables.
+    pub(super) fn new(key: &Key, environment: &[(String, String)], container: Option<&str>) -> Self {
         let mut random = Box::new([0; 16]);
         key.child("auxiliary vector").stream().fill(&mut *random);
         let mut environment_of = Environment::default();
-        let fixed = ENVIRONMENT.iter().map(|(name, value)| (*name, *value));
+        let fixed =
+            ENVIRONMENT.into_iter().filter(|_| container.is_none()).chain(container.map(|name| ("HOSTNAME", name)));
         for (name, value) in fixed.chain(environment.iter().map(|(name, value)| (name.as_str(), value.as_str()))) {
             let value = CString::new(value).unwrap_or_default();
             environment_of.set(name.as_bytes(), value);

@@ -8,14 +8,13 @@ use std::time::Duration;
 
 use tumult_base::{Error, Key, Kind, ProcessId, Seed, Time, Variation, scale_draw};
 use tumult_interpose::outside;
-use tumult_kernel::disk::{Imported, Source};
-use tumult_runtime::runtime::executables::PathUse;
+use tumult_kernel::disk::{Imported, ImportedKind, Of, Source};
+use tumult_runtime::runtime::executables::{DOCKER_PORT, PathUse};
 use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Run};
 use tumult_runtime::time::sleep;
 
 use crate::busy;
-use crate::errno::Errno;
 use crate::files::{Entry, canonical, copy_to_disk, names, omit_from_hash, with_disk};
 use crate::programs::Programs;
 use crate::thread::Thread;
@@ -32,6 +31,9 @@ const LAST_SEGMENT: Duration = Duration::from_micros(25);
 const DELAY_SLOT: u64 = 3;
 /// The turns after which a thread of a stress test counts as being in a loop.
 const LOOP_TURNS: u64 = 256;
+
+/// The ends of the paths at which Docker and Podman listen.
+const ENGINE_SOCKETS: [&str; 2] = ["/docker.sock", "/podman.sock"];
 
 /// The settings of an ordinary machine.
 #[derive(Debug)]
@@ -121,7 +123,8 @@ impl Source for Ordinary {
         if ["/dev", "/proc", "/sys"].contains(&path) || path.ends_with("/target/tumult") {
             return None;
         }
-        let path = names::to_real(path);
+        let (modified_ns, path) = (self.modified_ns(path), names::to_real(path));
+        let imported = |kind, mode| Some(Imported { modified_ns, ..Imported::new(kind, mode) });
         let mut metadata = path.symlink_metadata().ok()?;
         if metadata.is_symlink() {
             // A link out of the real folders would lead nowhere, so it appears as its target.
@@ -129,13 +132,16 @@ impl Source for Ordinary {
                 Ok(target) if !self.folders.iter().any(|folder| target.starts_with(folder)) => {
                     metadata = target.metadata().ok()?;
                 }
-                _ => return path.read_link().ok().map(names::from_real).map(Imported::Link),
+                _ => return imported(ImportedKind::Link(names::from_real(path.read_link().ok()?)), 0o777),
             }
         }
         // The other permissions depend on the machine on which the file was checked out.
         let mode = if metadata.permissions().mode() & 0o100 == 0 { 0o644 } else { 0o755 };
-        let file = metadata.is_file().then_some(Imported::File { len: metadata.len(), mode });
-        file.or(metadata.is_dir().then_some(Imported::Directory))
+        match metadata.file_type() {
+            kind if kind.is_file() => imported(ImportedKind::File { len: metadata.len() }, mode),
+            kind if kind.is_dir() => imported(ImportedKind::Directory, 0o755),
+            _ => None,
+        }
     }
 
     fn names(&self, path: &str) -> Vec<String> {
@@ -145,6 +151,12 @@ impl Source for Ordinary {
         names
     }
 
+    fn real_path(&self, path: &str) -> String {
+        path.to_owned()
+    }
+}
+
+impl Ordinary {
     /// A file must be older than the run. Later times keep their order, and are compressed into the last day before it.
     fn modified_ns(&self, path: &str) -> Option<i64> {
         const DAY_NS: i64 = 86_400_000_000_000;
@@ -158,20 +170,6 @@ impl Source for Ordinary {
             return Some(real);
         }
         Some(real.min(last_day + (real.saturating_sub(last_day) / COMPRESSION).min(DAY_NS)))
-    }
-}
-
-/// Imports the real files that the resolution of an absolute path needs.
-pub(crate) fn import_path(me: &Thread, path: &str) {
-    if let Some(ordinary) = &me.machine().ordinary {
-        with_disk(me, |disk| disk.import_path(path, &**ordinary));
-    }
-}
-
-/// Imports all names of a directory, before it is listed, removed or replaced.
-pub(crate) fn import_names(me: &Thread, path: &str) {
-    if let Some(ordinary) = &me.machine().ordinary {
-        with_disk(me, |disk| disk.import_names(path, &**ordinary));
     }
 }
 
@@ -191,32 +189,16 @@ pub fn import_working_directory(run: &Run, process: ProcessId) {
                 let path = format!("{folder}/{}", entry.name);
                 if entry.metadata.is_dir {
                     folders.push(path);
-                } else if let Some((real, left)) = disk.missing_bytes(&path).zip(room.checked_sub(entry.metadata.len))
-                    && let Ok(bytes) = std::fs::read(names::to_real(&real))
+                } else if let Some(real) = disk.missing_bytes(Of::Path(&path))
+                    && let Some(left) = room.checked_sub(entry.metadata.len)
+                    && let Ok(bytes) = std::fs::read(names::to_real(real))
                 {
                     room = left;
-                    disk.import_bytes(&path, &bytes);
+                    disk.import_bytes(Of::Path(&path), &bytes);
                 }
             }
         }
     });
-}
-
-/// Returns the real path of a file of the disk that has not been opened yet.
-pub(crate) fn untouched_file(me: &Thread, path: &str) -> Option<String> {
-    me.machine().ordinary.as_ref().and_then(|_| with_disk(me, |disk| disk.missing_bytes(path)))
-}
-
-/// Imports the bytes of a file, before it is opened.
-///
-/// # Errors
-/// The error of the real file system.
-pub(crate) fn import_bytes(me: &Thread, path: &str) -> Result<(), Errno> {
-    if let Some(real) = untouched_file(me, path) {
-        let bytes = std::fs::read(names::to_real(&real))?;
-        with_disk(me, |disk| disk.import_bytes(path, &bytes));
-    }
-    Ok(())
 }
 
 /// Orders the entries of a directory by a hash of their names, as ext4 does, if the run varies that.
@@ -249,6 +231,9 @@ pub(crate) fn note_open(path: &str, truncates: bool) {
 
 /// Notes the lookup of a path of the disk if the real machine lacks it, or if only that has it and the call `needs` a file.
 pub(crate) fn note_lookup(me: &Thread, path: &str, needs: bool) {
+    if ENGINE_SOCKETS.iter().any(|name| path.ends_with(name)) && with_disk(me, |disk| disk.metadata(path).is_err()) {
+        runtime::current().executables.borrow_mut().note_unserved(me.process.id, DOCKER_PORT);
+    }
     steps::note(|| {
         let exists = with_disk(me, |disk| disk.metadata(path).is_ok());
         let is_hidden =

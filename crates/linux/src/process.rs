@@ -131,6 +131,7 @@ impl Process {
         let key = if is_first { machine.key.clone() } else { machine.key.child(&format!("process {pid}")) };
         let key = machine.salt.get().map(|salt| key.numbered(salt)).unwrap_or(key);
         let choices = key.child("choices of threads").counter();
+        let container = machine.files.root.as_ref().map(|_| runtime::with(|w| w.processes.get(id).name.to_string()));
         let mut descriptors = Descriptors::new(id, statics.is_null() && !is_remote, is_first);
         streams::open(&mut descriptors, id);
         let process = Rc::new(Self {
@@ -155,7 +156,7 @@ impl Process {
             clocks: RefCell::default(),
             barriers: RefCell::default(),
             writers: RefCell::default(),
-            identity: RefCell::new(Identity::new(&key, environment)),
+            identity: RefCell::new(Identity::new(&key, environment, container.as_deref())),
             credentials: RefCell::new(Credentials::of_user(machine.user.get())),
             exclusive: Cell::new(None),
             excluded: RefCell::default(),

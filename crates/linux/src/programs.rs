@@ -36,6 +36,8 @@ pub(super) struct Programs {
     pub(super) loaders: RefCell<VecMap<ProcessId, Box<Loader>>>,
     /// The settings of the processes that run on ordinary machines.
     pub(super) ordinary: RefCell<VecMap<ProcessId, Rc<Ordinary>>>,
+    /// The file systems of the processes that run container images.
+    pub(super) roots: RefCell<VecMap<ProcessId, Rc<crate::files::root::Root>>>,
     /// Numbers for the addresses at which threads wait. Addresses differ between runs, these numbers do not.
     numbers: RefCell<VecMap<usize, usize>>,
     /// The tasks of async runtimes, if the run finds their lines.

@@ -57,6 +57,15 @@ pub fn make_ordinary(
     check()
 }
 
+/// Does nothing, as no image can run.
+#[cfg(feature = "images")]
+pub fn set_root(
+    _: &tumult_runtime::runtime::Run,
+    _: tumult_base::ProcessId,
+    _: std::rc::Rc<dyn tumult_kernel::disk::RootSource>,
+) {
+}
+
 /// Does nothing, as there are no ordinary machines.
 pub const fn import_working_directory(_: &tumult_runtime::runtime::Run, _: tumult_base::ProcessId) {}
 

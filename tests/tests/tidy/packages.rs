@@ -10,6 +10,7 @@ pub(crate) const LIBRARY: &[&[&str]] = &[
     &["tumult-runtime"],
     &["tumult-linux"],
     &["tumult-executables"],
+    &["tumult-images"],
     &["tumult-scenario"],
     &["tumult-runner"],
     &["tumult-sim"],

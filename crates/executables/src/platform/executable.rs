@@ -13,8 +13,8 @@ use tumult_base::{Error, Kind};
 use tumult_interpose::outside;
 use tumult_linux::remote::{self, Body, Proxy};
 use tumult_linux::{SYSTEM, USERS, inspection};
-use tumult_runtime::runtime::BoxFuture;
 use tumult_runtime::runtime::executables::PROCESSOR;
+use tumult_runtime::runtime::{BoxFuture, Cause};
 
 use crate::elf::Elf;
 use crate::image::Image;
@@ -31,7 +31,8 @@ pub struct Executable(Rc<Found>);
 #[derive(Debug)]
 struct Found {
     invocation: Invocation,
-    /// The absolute real path. It is also the first argument, by which programs find their installation.
+    /// The absolute real path, or the name in an image. It is also the first argument, by which programs find their
+    /// installation.
     path: String,
     /// The real files and folders that the program can read, besides those that follow from its headers.
     readable: Vec<PathBuf>,
@@ -85,7 +86,7 @@ impl Executable {
         let found = Rc::clone(&self.0);
         let has_fixed_cpuid = found.invocation.has_fixed_cpuid;
         let image = outside(|| {
-            let image = Image::blank(&found.path)?;
+            let image = Image::blank(if found.invocation.in_image.is_some() { "/proc/self/exe" } else { &found.path })?;
             image.has_fixed_cpuid.set(has_fixed_cpuid);
             if has_fixed_cpuid { cpuid::trap(&image.tracee).map(|()| image) } else { Ok(image) }
         });
@@ -99,6 +100,12 @@ impl Executable {
             let thread = Thread::new(own, proxy, Rc::new(Context::empty()));
             match found.load(&thread) {
                 Ok(()) => thread.run(),
+                // Only a start shows whether an image has its program.
+                Err(error) if found.invocation.in_image.is_some() => {
+                    let fix = "correct the command, or add the program to the image";
+                    let message = format!("failed to start `{}` in its image: {error}; {fix}", found.path);
+                    thread.proxy.fail_with(Cause::Setup { message });
+                }
                 Err(error) => thread.proxy.fail(format!("failed to load `{}`: {error}", found.path)),
             }
         };
@@ -111,6 +118,10 @@ impl Found {
         check_inputs(&invocation)?;
         // A later value replaces this one.
         invocation.environment.insert(0, ("ANTITHESIS_SDK_LOCAL_OUTPUT".into(), tumult_linux::ASSERTIONS.into()));
+        if invocation.in_image.is_some() {
+            let path = invocation.program.to_string_lossy().into_owned();
+            return Ok(Self { invocation, path, readable: vec![], user: None });
+        }
         let user = invocation.user.as_deref().map(user_id).transpose()?;
         if let Some((name, _)) = USERS.iter().find(|(_, id)| Some(*id) == user) {
             invocation.environment.insert(0, ("USER".into(), (*name).into()));
@@ -135,7 +146,12 @@ impl Found {
         let (proxy, others) = (&thread.proxy, self.invocation.arguments.iter().map(|argument| argument.as_bytes()));
         proxy.mount(&self.readable);
         self.user.inspect(|id| proxy.set_user(*id));
-        let arguments = [self.path.as_bytes()].into_iter().chain(others).map(<[u8]>::to_vec).collect();
+        let arguments: Vec<_> = [self.path.as_bytes()].into_iter().chain(others).map(<[u8]>::to_vec).collect();
+        if let Some(account) = &self.invocation.in_image {
+            proxy.enter_image(account.owner, &account.groups, self.invocation.directory.as_deref().unwrap_or("/"));
+            let program = Program::search(proxy, &self.path, &arguments, &proxy.environment())?;
+            return loader::load(&thread.process, proxy, &program, &thread.context);
+        }
         let program = Program::open(proxy, (libc::AT_FDCWD, &self.path), arguments, proxy.environment())?;
         loader::load(&thread.process, proxy, &program, &thread.context)?;
         thread.begin_start_up(&program)?;

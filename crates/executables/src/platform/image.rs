@@ -121,7 +121,9 @@ impl Image {
         let mappings = space::real_mappings(&self.tracee).unwrap_or_default();
         let inside = mappings.iter().find(|m| m.addresses.contains(&address) && m.name.starts_with('/'));
         match inside.and_then(|inside| mappings.iter().find(|first| first.name == inside.name)) {
-            Some(first) => format!("{}+{:#x}", first.name, address - first.addresses.start),
+            Some(first) => {
+                format!("{}+{:#x}", tumult_linux::remote::shown_path(&first.name), address - first.addresses.start)
+            }
             None => format!("{address:#x}"),
         }
     }

@@ -51,6 +51,7 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
     let address = push(arguments)?;
     image.launch.borrow_mut().address = address;
     let arguments = pointers(address, arguments);
+    let is_privileged = proxy.take_ids(program.set_ids);
     let [user, effective_user, group, effective_group] = proxy.ids().map(|id| id as usize);
     let auxiliary = [
         (libc::AT_SYSINFO_EHDR, VDSO),
@@ -64,7 +65,7 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
         (libc::AT_EUID, effective_user),
         (libc::AT_GID, group),
         (libc::AT_EGID, effective_group),
-        (libc::AT_SECURE, 0),
+        (libc::AT_SECURE, usize::from(is_privileged && (user, group) != (effective_user, effective_group))),
         (libc::AT_CLKTCK, 100),
         (libc::AT_EXECFN, name),
         (libc::AT_PLATFORM, push(b"x86_64\0")?),

@@ -118,7 +118,7 @@ unsafe impl Remote for Process {
         let mut text = String::new();
         for mapping in space::real_mappings(&self.image().tracee)?.iter().filter(|mapping| !mapping.is_of_kernel()) {
             let (start, end) = (mapping.addresses.start, mapping.addresses.end);
-            let name = if end == STACK_END { "[stack]" } else { &mapping.name };
+            let name = if end == STACK_END { "[stack]" } else { &remote::shown_path(&mapping.name) };
             _ = writeln!(text, "{start:08x}-{end:08x} {} 00:00 0 {name}", mapping.attributes);
         }
         Ok(text)

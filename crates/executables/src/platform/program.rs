@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-use tumult_linux::remote::Proxy;
+use tumult_linux::remote::{Proxy, SetIds};
 
 use crate::elf::Elf;
 use crate::image::Launch;
@@ -27,6 +27,7 @@ pub(crate) struct Program {
     pub(crate) elf: Elf,
     /// The dynamic linker, unless the executable is static.
     pub(crate) linker: Option<Elf>,
+    pub(crate) set_ids: SetIds,
 }
 
 impl Program {
@@ -54,7 +55,27 @@ impl Program {
         let open_linker = |path: &PathBuf| Elf::read(open(libc::AT_FDCWD, &path.to_string_lossy())?.file);
         let linker = elf.linker.as_ref().map(open_linker).transpose()?;
         let launch = Launch { path: found.path, arguments: block(&arguments), environment, ..Launch::default() };
-        Ok(Self { name: name.to_owned(), launch, elf, linker })
+        Ok(Self { name: name.to_owned(), launch, elf, linker, set_ids: found.set_ids })
+    }
+
+    /// Opens a program of the machine. A `name` without a slash is looked up in the `PATH` of the `environment`.
+    pub(crate) fn search(proxy: &Proxy, name: &str, arguments: &[Vec<u8>], environment: &[u8]) -> io::Result<Self> {
+        let variables = String::from_utf8_lossy(environment);
+        let directories = variables.split('\0').find_map(|variable| variable.strip_prefix("PATH=")).unwrap_or_default();
+        let mut candidates = directories.split(':').map(|directory| format!("{directory}/{name}"));
+        let path = if name.contains('/') {
+            name.to_owned()
+        } else {
+            let found = candidates.find(|path| proxy.open_program(libc::AT_FDCWD, path).is_ok());
+            found.ok_or_else(|| io::Error::other(format!("it is not in PATH ({directories})")))?
+        };
+        proxy.open_program(libc::AT_FDCWD, &path).map_err(io::Error::from_raw_os_error)?;
+        Self::open(proxy, (libc::AT_FDCWD, &path), arguments.to_vec(), environment.to_vec()).map_err(
+            |error| match error.kind() {
+                io::ErrorKind::NotFound => io::Error::other("its interpreter or its dynamic linker is missing"),
+                _ => error,
+            },
+        )
     }
 }
 

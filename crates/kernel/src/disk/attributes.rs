@@ -134,7 +134,7 @@ impl Faulty {
 }
 
 impl Memory {
-    fn node(&self, of: Of<'_>) -> Option<NodeId> {
+    pub(super) fn node(&self, of: Of<'_>) -> Option<NodeId> {
         match of {
             Of::File(fd) => self.node_of(fd).ok(),
             Of::Path(path) => self.find(path).ok().flatten(),

@@ -9,38 +9,12 @@ use std::collections::BTreeSet;
 use tumult_base::{Time, stable_hash};
 
 use super::Disk;
+use super::attributes::Of;
 use super::content::Content;
 use super::memory::Memory;
 use super::nodes::{Dir, Kind, NodeId};
+use super::source::{Imported, ImportedKind, Source};
 use super::special::{LINKS_MAX, Last};
-
-/// The files outside the simulation, by their absolute paths.
-pub trait Source {
-    /// Describes the file at `path`, if there is one.
-    fn entry(&self, path: &str) -> Option<Imported>;
-    /// Returns the names in a directory, sorted.
-    fn names(&self, path: &str) -> Vec<String>;
-    /// Returns the time of the last change of a file, in nanoseconds since the Unix epoch; by default the start of the run.
-    fn modified_ns(&self, _path: &str) -> Option<i64> {
-        None
-    }
-}
-
-/// A file of a [`Source`].
-#[derive(Debug, PartialEq, Eq)]
-pub enum Imported {
-    /// A directory.
-    Directory,
-    /// A regular file.
-    File {
-        /// Its length in bytes.
-        len: u64,
-        /// Its permissions.
-        mode: u16,
-    },
-    /// A symbolic link with this target.
-    Link(String),
-}
 
 /// The place in the source of a directory, or of a file whose bytes are not imported yet.
 #[derive(Debug, Hash)]
@@ -62,7 +36,7 @@ impl Disk {
                 Some(id) if memory.is_dir(id) => id,
                 Some(_) => return,
                 None => {
-                    let id = memory.add_imported(dir, name, &Imported::Directory);
+                    let id = memory.add_imported(dir, name, &Imported::DIRECTORY);
                     memory.change(id, |node| (node.key, node.is_mount_point) = (key, true));
                     id
                 }
@@ -104,17 +78,28 @@ impl Disk {
         }
     }
 
-    /// Returns the path in the source of the file at `path`, if its bytes are not imported yet.
-    pub fn missing_bytes(&mut self, path: &str) -> Option<String> {
-        let memory = self.device().below();
-        let id = memory.node_at(path).filter(|id| !memory.is_dir(*id))?;
-        Some(memory.at(id).origin.as_ref()?.path.clone())
+    /// Returns whether the lookup of a path without links ends in the source: at a file whose bytes are not imported yet, or
+    /// at one of its directories, which may lack the next name.
+    pub fn ends_in_source(&mut self, path: &str) -> bool {
+        let (memory, mut last) = (self.device().below(), Memory::ROOT);
+        for name in super::path::names(path).unwrap_or_default() {
+            let Some(next) = memory.entry(last, name).filter(|id| memory.at(*id).target.is_none()) else { break };
+            last = next;
+        }
+        memory.at(last).origin.is_some()
     }
 
-    /// Gives the file at `path` its [missing bytes](Self::missing_bytes). This must precede its opening.
-    pub fn import_bytes(&mut self, path: &str, bytes: &[u8]) {
+    /// Returns the path in the source of a file, if its bytes are not imported yet.
+    pub fn missing_bytes(&mut self, file: Of<'_>) -> Option<&str> {
+        let memory = self.device().below();
+        let id = memory.node(file).filter(|id| !memory.is_dir(*id))?;
+        Some(&memory.at(id).origin.as_ref()?.path)
+    }
+
+    /// Gives a file its [missing bytes](Self::missing_bytes). This must precede each use of its content on the disk.
+    pub fn import_bytes(&mut self, file: Of<'_>, bytes: &[u8]) {
         let memory = self.device().below_mut();
-        let Some(id) = memory.node_at(path) else { return };
+        let Some(id) = memory.node(file) else { return };
         let mut content = Content::new(Time::ZERO);
         content.write_at(0, 0, bytes, Time::ZERO);
         content.sync();
@@ -160,16 +145,30 @@ impl Memory {
         let path = format!("{}/{name}", origin.path.trim_end_matches('/'));
         match (self.entry(dir, name), source.entry(&path)) {
             // The declaration of the process has created this directory. It shows the files of both.
-            (Some(id), Some(Imported::Directory)) if self.is_dir(id) => self.set_origin(id, path),
-            (None, Some(imported)) => {
-                let id = self.add_imported(dir, name, &imported);
-                self.at_mut(id).set_times = source.modified_ns(&path).map(|ns| (ns, ns, Time::ZERO));
-                match imported {
-                    Imported::Link(target) => (self.at_mut(id).target, self.has_links) = (Some(target.into()), true),
-                    _ => self.set_origin(id, path),
-                }
+            (Some(id), Some(Imported { kind: ImportedKind::Directory, .. })) if self.is_dir(id) => {
+                self.set_origin(id, path);
             }
+            (None, Some(imported)) => self.import(dir, name, &imported, path),
             _ => {}
+        }
+    }
+
+    fn import(&mut self, dir: NodeId, name: &str, imported: &Imported, path: String) {
+        if let Some((id, awaited)) = imported.hard_links.and_then(|links| self.awaited_links.get_mut(&links.file)) {
+            let id = *id;
+            *awaited -= 1;
+            self.awaited_links.retain(|_, (_, awaited)| *awaited > 0);
+            return self.set(&(dir, name.into()), Some(id));
+        }
+        let id = self.add_imported(dir, name, imported);
+        if let Some(links) = imported.hard_links {
+            self.at_mut(id).links = links.count;
+            self.awaited_links.insert(links.file, (id, links.count - 1));
+        }
+        match &imported.kind {
+            ImportedKind::Link(target) => (self.at_mut(id).target, self.has_links) = (Some((**target).into()), true),
+            ImportedKind::Pipe => {}
+            ImportedKind::Directory | ImportedKind::File { .. } => self.set_origin(id, path),
         }
     }
 
@@ -180,13 +179,15 @@ impl Memory {
             content.sync();
             Kind::File(content)
         };
-        let (kind, mode) = match *imported {
-            Imported::Directory => (Kind::Dir(Dir::default()), 0o755),
-            Imported::File { len, mode } => (file(len), mode),
-            Imported::Link(_) => (file(0), 0o120_777),
+        let (kind, mode) = match imported.kind {
+            ImportedKind::Directory => (Kind::Dir(Dir::default()), imported.mode),
+            ImportedKind::File { len } => (file(len), imported.mode),
+            ImportedKind::Link(_) => (file(0), 0o120_777),
+            ImportedKind::Pipe => (file(0), 0o010_000 | imported.mode),
         };
         let id = self.add(kind, self.at(dir).key.below(stable_hash(name.as_bytes())), Time::ZERO);
-        self.change(id, |node| (node.links, node.mode) = (1, mode));
+        let times = imported.modified_ns.map(|ns| (ns, ns, Time::ZERO));
+        self.change(id, |node| (node.links, node.mode, node.owner, node.set_times) = (1, mode, imported.owner, times));
         if let Kind::Dir(dir) = &mut self.at_mut(dir).kind {
             dir.entries.insert(name.into(), id);
         }

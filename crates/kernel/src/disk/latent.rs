@@ -301,6 +301,8 @@ impl LatentLayer {
     fn other_sector(&self, here: (NodeId, u64), zone: &Zone, draw: u64) -> Option<(NodeId, u64)> {
         let mut files: Vec<(String, NodeId)> = self.entries();
         files.retain(|(path, id)| matches!(self.at(*id).kind, Kind::File(_)) && zone.has_path(path));
+        // The unchanged files of an image never meet a fault.
+        files.retain(|(_, id)| self.at(Memory::ROOT).origin.is_none() || self.at(*id).origin.is_none());
         // A file with several names counts once.
         let mut seen = HashSet::default();
         files.retain(|(_, id)| seen.insert(self.at(*id).ino));

@@ -16,7 +16,8 @@
 //! | `attributes.rs` | permissions, times, and the current path of an open file |
 //! | `unnamed.rs`, `volatile.rs` | files without a name; directories in memory |
 //! | `mapped.rs` | files that are mapped into memory |
-//! | `imports.rs` | folders whose content comes from outside the simulation |
+//! | `names.rs` | names that are not UTF-8 |
+//! | `source.rs`, `imports.rs` | folders whose content comes from outside the simulation |
 //! | `snapshot.rs` | the content of a whole disk as a value |
 //!
 //! After a power loss, the disk may show any pending write in part, sector by sector. It may show or lose any pending
@@ -45,12 +46,14 @@ mod mapped;
 mod memory;
 mod model;
 mod name_log;
+pub mod names;
 mod nodes;
 mod op;
 mod pages;
 mod parts;
 mod path;
 mod snapshot;
+mod source;
 mod special;
 mod states;
 mod survivors;
@@ -71,12 +74,12 @@ pub use config::DiskConfig;
 pub use crash_points::{CrashMoment, CrashPoint, CrashPoints};
 pub use disks::{CREATES, Disks};
 pub use error::DiskError;
-pub use imports::{Imported, Source};
 pub use latent::Damage;
 pub use model::DiskModel;
 pub use op::{Action, At, Class, Fd, Metadata, OpenOptions, Synced};
 pub use parts::{PendingOperation, PendingParts};
 pub use snapshot::{Entry as SnapshotEntry, Snapshot, SnapshotInternals};
+pub use source::{GENERATED_FILES, HardLinks, Imported, ImportedKind, RootSource, Source};
 pub use special::{LINKS_MAX, Last};
 pub use states::{Lost, merged};
 pub use tree::DirEntry;

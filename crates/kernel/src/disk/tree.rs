@@ -296,6 +296,7 @@ impl Memory {
         }
         self.empty_volatile_directories();
         let mut names = BTreeMap::from([(Self::ROOT, 1)]);
+        names.extend(self.awaited_links.values().copied());
         for (_, id) in self.entries() {
             *names.entry(id).or_default() += 1;
         }

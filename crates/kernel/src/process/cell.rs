@@ -107,6 +107,8 @@ pub struct Process {
     entropy: Option<Box<Stream>>,
     /// Whether it was asked to terminate.
     pub asked_to_end: bool,
+    /// The number of the signal with which a shutdown asks that.
+    pub stop_signal: u32,
     /// The waiters for a shutdown request or a signal.
     pub waits_for_end: Vec<Waiter>,
     /// Waits of an unmodified program for a calendar time. They are woken when its wall clock is stepped.
@@ -244,6 +246,7 @@ impl Processes {
             random: None,
             entropy: None,
             asked_to_end: false,
+            stop_signal: tumult_base::Signal::Terminate.number(),
             waits_for_end: vec![],
             waits_for_step: vec![],
             signals: 0,

@@ -250,7 +250,7 @@ impl World {
             return false;
         }
         p.asked_to_end = true;
-        p.signals |= Signal::Terminate.bit();
+        p.signals |= 1 << (p.stop_signal - 1);
         let until = self.core.now + grace;
         p.grace_until = Some(until);
         for waiter in std::mem::take(&mut p.waits_for_end) {

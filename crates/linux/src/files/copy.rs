@@ -5,11 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use tumult_base::{Error, Kind, ProcessId, Time};
-use tumult_kernel::disk::{Disk, Of, OpenOptions};
+use tumult_kernel::disk::{Disk, Of, OpenOptions, Source};
 use tumult_kernel::world::World;
 
 use super::create_standard_directories;
 use super::location::{canonical, parent_and_name};
+use super::root::Root;
 
 /// Copies the file or folder `real` to the path `simulated` on the disk of a process, or creates an empty directory there.
 /// The result is durable. Missing parents are created, and symbolic links are followed.
@@ -22,12 +23,16 @@ pub fn copy_to_disk(world: &mut World, process: ProcessId, simulated: &str, real
         return Err(Error::new(Kind::Config, message));
     }
     let (now, path) = (world.wall_clock_of(process), canonical(simulated));
-    let disk = world.disks.get_mut(process);
+    let (disk, root) = (world.disks.get_mut(process), Root::of(process));
+    let image = root.as_ref().map(|root| &*root.source as &dyn Source);
     let copied = tumult_interpose::outside(|| -> io::Result<()> {
-        create_standard_directories(disk, now)?;
+        match image {
+            Some(image) => disk.import_path(&path, image),
+            None => create_standard_directories(disk, now)?,
+        }
         disk.create_dir_all(&parent_and_name(&path).0, now)?;
         match real {
-            Some(real) => copy(disk, now, &path, real)?,
+            Some(real) => copy(disk, image, now, &path, real)?,
             None => disk.create_dir_all(&path, now)?,
         }
         Ok(disk.sync_disk()?)
@@ -36,7 +41,8 @@ pub fn copy_to_disk(world: &mut World, process: ProcessId, simulated: &str, real
 }
 
 /// Copies recursively. The kernel's limit of links in a path ends a cycle.
-fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
+fn copy(disk: &mut Disk, image: Option<&dyn Source>, now: Time, path: &str, real: &Path) -> io::Result<()> {
+    image.inspect(|image| disk.import_path(path, *image));
     let unreadable = |reason: &dyn std::fmt::Display| {
         let fix = "pass a file or directory path that is absolute or relative to the package";
         io::Error::other(format!("cannot read `{}`: {reason}; {fix}", real.display()))
@@ -51,6 +57,7 @@ fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
         for name in names {
             copy(
                 disk,
+                image,
                 now,
                 &format!("{}/{}", path.trim_end_matches('/'), super::names::from_real(&name)),
                 &real.join(&name),

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use tumult_kernel::disk::Last;
+use tumult_kernel::disk::{GENERATED_FILES, Last};
 use tumult_kernel::net::address_of;
 use tumult_runtime::runtime;
 
@@ -83,6 +83,9 @@ pub(super) fn paths() -> impl Iterator<Item = &'static str> {
 
 /// Returns the file at a path without dots, unless the disk has one there.
 pub(crate) fn find(me: &Thread, path: &str) -> Option<Location> {
+    if me.machine().files.root.is_some() && !GENERATED_FILES.contains(&path) {
+        return None;
+    }
     let further = if me.process.remote.is_some() { OF_EXECUTABLES } else { &[] };
     let (path, text) = COMMON.iter().chain(further).find(|file| file.0 == path)?;
     with_disk(me, |disk| disk.metadata_as(path, Last::Kept)).is_err().then(|| Location::Text(path, text(me)))

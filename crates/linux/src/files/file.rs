@@ -3,19 +3,20 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ffi::c_int;
+use std::fs::File;
 use std::io::Write as _;
+use std::os::unix::fs::FileExt as _;
 use std::rc::Rc;
 
 use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
 use super::position::{Position, seek_target};
 use super::watches::Watches;
-use super::{Flags, mounts, permissions, with_disk_of};
+use super::{Flags, imports, mounts, permissions, root, with_disk_of};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{Object, WaitMode};
 use crate::objects::pipe::End;
-use crate::ordinary;
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
 use tumult_base::{ProcessId, Time};
@@ -58,6 +59,8 @@ pub(crate) struct OpenFile {
     /// Status flags that `fcntl` can change. `O_APPEND` and `O_DIRECT` take effect here.
     status: Cell<c_int>,
     position: Position,
+    /// The real file, if this was an unchanged file of an image when it was opened.
+    real: Option<File>,
 }
 
 /// Reads or changes the disk without taking virtual time.
@@ -77,14 +80,21 @@ pub(crate) fn perform_at_path<R>(
 ) -> Result<R, Errno> {
     let is_on_the_way = mounts::may_lead_to_real_path(me, path);
     // `realpath` looks at each part of a path, and the depth of a checkout must not change the run.
-    if is_on_the_way && action == Action::Metadata {
-        let now = runtime::with(|w| w.wall_clock_of(me.process.id));
-        return with_disk(me, |disk| f(disk, now)).map_err(|error| Errno(error.errno()));
+    if is_on_the_way && action == Action::Metadata
+        || matches!(action, Action::Metadata | Action::ReadDir) && root::has_answer(me, path)
+    {
+        return perform_at_once(me, f);
     }
     // The draws of an entry belong to its parent, which is another one on each machine.
     let at = if is_on_the_way { At::Dir(path) } else { At::Entry(path) };
     let operation = perform(me.process.id, at, action, path.as_bytes(), f);
     Ok(block_on("the disk", operation)?)
+}
+
+/// Performs an operation that takes no time, and that the trace omits.
+fn perform_at_once<R>(me: &Thread, f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>) -> Result<R, Errno> {
+    let now = runtime::with(|w| w.wall_clock_of(me.process.id));
+    with_disk(me, |disk| f(disk, now)).map_err(|error| Errno(error.errno()))
 }
 
 impl OpenFile {
@@ -103,8 +113,11 @@ impl OpenFile {
             create: creates,
             create_new: creates && flags.has(libc::O_EXCL),
         };
-        ordinary::import_bytes(me, path)?;
-        let (fd, metadata) = perform_at_path(me, path, Action::Open, |d, now| {
+        let reads_image = !options.write && root::has_answer(me, path);
+        if !reads_image {
+            imports::import_bytes(me, Of::Path(path))?;
+        }
+        let open = |d: &mut Disk, now| {
             if flags.has(libc::O_TMPFILE) {
                 let fd = d.open_unnamed(path, now)?;
                 permissions::initialise_in(me, d, path, Of::File(fd), mode & 0o7777);
@@ -122,7 +135,13 @@ impl OpenFile {
                 permissions::initialise(me, d, path, mode & 0o7777);
             }
             Ok((fd, d.metadata_of(fd)?))
-        })?;
+        };
+        let (fd, metadata) =
+            if reads_image { perform_at_once(me, open) } else { perform_at_path(me, path, Action::Open, open) }?;
+        if !reads_image {
+            // A rename can have put another file at the path while the disk was busy.
+            imports::import_bytes(me, Of::File(fd))?;
+        }
         Self::of(me, fd, &metadata, flags, super::is_in_memory(path))
     }
 
@@ -132,6 +151,7 @@ impl OpenFile {
         if file.is_ok_and(|file| !super::permissions::allows(me, &file, flags.access())) {
             return Err(Errno(libc::EACCES));
         }
+        imports::import_bytes(me, Of::File(self.fd))?;
         let (fd, metadata) = self.perform(Action::Open, &[], |d, fd, now| {
             let again = d.keep(fd)?;
             if flags.has(libc::O_TRUNC) {
@@ -160,6 +180,7 @@ impl OpenFile {
             flags,
             status: Cell::new(flags.0),
             position: Position::default(),
+            real: root::open_real(me, fd, metadata.len),
         };
         file.writers.borrow_mut().extend(flags.writes().then_some((file.number, file.ino)));
         if flags.has(libc::O_TRUNC) {
@@ -200,6 +221,13 @@ impl OpenFile {
 
     pub(crate) const fn fd(&self) -> Fd {
         self.fd
+    }
+
+    /// Returns the real file with its bytes, as long as it is an unchanged file of an image.
+    pub(crate) fn unchanged(&self) -> Option<&File> {
+        self.real
+            .as_ref()
+            .filter(|_| with_disk_of(self.process, |disk| disk.missing_bytes(Of::File(self.fd)).is_some()))
     }
 
     /// Returns the file if it is a directory.
@@ -270,15 +298,21 @@ impl OpenFile {
     /// The error of the disk.
     pub(crate) fn read_unaligned(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
         self.maps.borrow().write_back(self.ino);
-        let read = block_on("a read from the disk", read_at(self.process, self.fd, offset, into))?;
+        let read = match self.unchanged() {
+            Some(real) => real.read_at(into, offset)?,
+            None => block_on("a read from the disk", read_at(self.process, self.fd, offset, into))?,
+        };
         if read > 0 {
             self.report(libc::IN_ACCESS);
         }
         Ok(read)
     }
 
-    /// Reads the file into a real one in memory.
-    pub(crate) fn real_copy(&self) -> Result<std::fs::File, Errno> {
+    /// Returns a real file with the same bytes, which it reads into memory if it must.
+    pub(crate) fn real_copy(&self) -> Result<File, Errno> {
+        if let Some(real) = self.unchanged() {
+            return Ok(real.try_clone()?);
+        }
         let (mut copy, mut part, mut offset) = (super::memory_file()?, vec![0; 1 << 20], 0);
         while let len @ 1.. = self.read_unaligned(&mut part, offset)? {
             copy.write_all(&part[..len])?;
@@ -355,7 +389,10 @@ impl OpenFile {
     /// # Errors
     /// The error of the disk.
     pub(crate) fn metadata(&self) -> Result<Metadata, Errno> {
-        self.perform(Action::Metadata, &[], |d, fd, _| d.metadata_of(fd))
+        match self.unchanged() {
+            Some(_) => with_disk_of(self.process, |d| d.metadata_of(self.fd)).map_err(|error| Errno(error.errno())),
+            None => self.perform(Action::Metadata, &[], |d, fd, _| d.metadata_of(fd)),
+        }
     }
 
     /// Calls `f` with the file position, and moves the position to the offset that `f` returns.
@@ -373,7 +410,7 @@ impl OpenFile {
     pub(crate) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
         self.position.advance(me, |at| {
             let mut to = seek_target(at, self.len(), by, whence)?;
-            if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) {
+            if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) && self.unchanged().is_none() {
                 self.maps.borrow().write_back(self.ino);
                 let data = with_disk(me, |d| d.data_ranges(self.fd, by.cast_unsigned()..u64::MAX)).unwrap_or_default();
                 let next = data.first().map(|it| it.start.cast_signed()..it.end.cast_signed());

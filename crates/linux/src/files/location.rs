@@ -5,7 +5,7 @@ use std::ffi::c_int;
 use super::device::Device;
 use super::real::{self, RealDirectory};
 use super::system::{self, Link, Node};
-use super::{OpenFile, etc, mounts, names, permissions, with_disk};
+use super::{OpenFile, etc, imports, mounts, names, permissions, with_disk};
 use crate::errno::Errno;
 use crate::ordinary;
 use crate::thread::Thread;
@@ -83,8 +83,10 @@ pub(crate) fn resolve_path(me: &Thread, dir: c_int, path: &str, last: Last) -> R
     // The directories above the start of a relative path need no permission.
     let base = path[..path.len() - given_len].to_owned();
     for _ in 0..=LINKS_MAX {
-        ordinary::import_path(me, &path);
-        mounts::create_run_folder(me, &path, last);
+        imports::import_path(me, &path);
+        if me.machine().files.root.is_none() {
+            mounts::create_run_folder(me, &path, last);
+        }
         let resolved = with_disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
         if resolved.split('/').any(|name| name.len() > NAME_MAX && names::to_bytes(name).len() > NAME_MAX) {
             return Err(Errno(libc::ENAMETOOLONG));
@@ -123,13 +125,15 @@ fn resolve_step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
                 None => Device::at(me, &plain).map_or(Location::Disk(path), Location::Device),
             }
         }
+        Some("proc" | "sys") => return in_system(me, &plain, last),
+        // An image has no other real files.
+        _ if me.machine().files.root.is_some() => etc::find(me, &plain).unwrap_or(Location::Disk(path)),
         Some("var") if mounts::is_in_var_run(me, &plain) => match (&plain["/var".len()..], last) {
             // A program can create its own.
             ("/run", Last::Entry) => Location::Disk(path),
             ("/run", Last::Kept) => Location::Link("/run".into()),
             (target, _) => return Ok(Step::Link(target.into())),
         },
-        Some("proc" | "sys") => return in_system(me, &plain, last),
         _ if real::is_listed(&plain) => Location::Real(plain),
         _ if mounts::leads_to_real_file(me, &plain) => {
             me.process.remote.iter().for_each(|remote| remote.note_real_path(&plain));

@@ -9,6 +9,7 @@
 //! | `etc.rs` | the files of `/etc` |
 //! | `real.rs` | the list of real paths, and reading them |
 //! | `mounts.rs` | the real paths of remote processes |
+//! | `imports.rs`, `root.rs` | files that are imported to the disk; container images |
 //! | `current.rs` | the current directory |
 //! | `copy.rs` | copies of real files on the disk |
 //! | `system/` | `/proc` and `/sys` |
@@ -22,8 +23,8 @@
 //!
 //! May: do whatever the disk's faults do. Every operation takes the disk's time, except lookups on the way to a real path.
 //!
-//! Must never: write to the real file system, or read a path of it that is not on the list, mounted, or in a
-//! folder of an ordinary machine.
+//! Must never: write to the real file system, or read a path of it that is not on the list, mounted, in a
+//! folder of an ordinary machine, or in an image.
 
 mod copy;
 mod current;
@@ -32,6 +33,7 @@ pub(crate) mod etc;
 mod fifo;
 mod file;
 mod flags;
+pub(crate) mod imports;
 mod location;
 mod lock;
 mod maps;
@@ -42,6 +44,7 @@ mod page_set;
 pub(crate) mod permissions;
 mod position;
 mod real;
+pub(crate) mod root;
 mod stat;
 mod system;
 mod watches;
@@ -70,6 +73,7 @@ pub(super) use mounts::{Mounts, omit_from_hash};
 pub(super) use position::seek_target;
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
+pub use root::set_root;
 pub(super) use stat::FileStatus;
 pub(super) use system::{Node, OpenLink, ThreadName};
 pub(super) use watches::{Inotify, Watches};
@@ -130,15 +134,21 @@ pub(super) struct MachineFiles {
     pub(super) watches: Rc<Watches>,
     pub(super) fifos: Fifos,
     pub(super) mounts: Mounts,
+    /// The container image, if the machine has one. It then has no other real files.
+    pub(super) root: Option<Rc<root::Root>>,
 }
 
 impl MachineFiles {
     /// Creates the state of a new incarnation. An empty disk gets the durable directories that programs expect on every
     /// system.
     pub(super) fn new(process: ProcessId) -> Self {
+        let root = root::Root::of(process);
         runtime::with(|w| {
             let (now, realism) = (w.wall_clock_of(process), w.realism());
             let disk = w.disks.get_mut(process);
+            if let Some(root) = &root {
+                return root.begin(disk, now);
+            }
             if disk.read_dir("/").is_ok_and(|entries| entries.is_empty()) {
                 // This fails if a fault has made the disk read-only from the start. It then stays empty.
                 let _ = create_standard_directories(disk, now);
@@ -155,6 +165,7 @@ impl MachineFiles {
             watches: Rc::new(Watches::new(process)),
             fifos: Fifos::default(),
             mounts: Mounts::new(process),
+            root,
         }
     }
 

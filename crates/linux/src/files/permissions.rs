@@ -7,7 +7,7 @@ use std::ffi::c_int;
 use tumult_kernel::disk::{Attribute, Disk, Last, Metadata, Of, Owner};
 
 use super::location::parent_and_name;
-use super::{stat, with_disk};
+use super::{root, stat, with_disk};
 use crate::credentials::Capability;
 use crate::errno::Errno;
 use crate::thread::Thread;
@@ -38,18 +38,24 @@ fn find(me: &Thread, path: &str) -> Option<Metadata> {
 
 /// Checks an access of `R_OK`, `W_OK` and `X_OK` to the file at a resolved path.
 pub(crate) fn check(me: &Thread, path: &str, access: c_int) -> Result<(), Errno> {
-    if find(me, path).is_none_or(|file| allows(me, &file, access)) { Ok(()) } else { Err(Errno(libc::EACCES)) }
+    let Some(file) = find(me, path) else { return Ok(()) };
+    if access & libc::W_OK != 0 && file.special() == 0 {
+        root::check_writable(me, path)?;
+    }
+    if allows(me, &file, access) { Ok(()) } else { Err(Errno(libc::EACCES)) }
 }
 
 /// Checks that the process may create a name, unless it exists.
 pub(crate) fn check_creation(me: &Thread, path: &str) -> Result<(), Errno> {
     let is_closed = find(me, &parent_and_name(path).0).is_some_and(|it| it.is_dir && !allows(me, &it, libc::W_OK));
-    if is_closed && find(me, path).is_none() { Err(Errno(libc::EACCES)) } else { Ok(()) }
+    let refusal = root::check_writable(me, path).err().or(is_closed.then_some(Errno(libc::EACCES)));
+    refusal.filter(|_| find(me, path).is_none()).map_or(Ok(()), Err)
 }
 
 /// Checks that the process may remove or replace a name, if it exists.
 pub(crate) fn check_removal(me: &Thread, path: &str) -> Result<(), Errno> {
     let Some((file, parent)) = find(me, path).zip(find(me, &parent_and_name(path).0)) else { return Ok(()) };
+    root::check_writable(me, path)?;
     if !allows(me, &parent, libc::W_OK) {
         return Err(Errno(libc::EACCES));
     }

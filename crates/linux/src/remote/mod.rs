@@ -25,10 +25,11 @@ use crate::{thread, wait};
 
 pub(crate) use self::core::Core;
 pub use self::core::{core, move_to_core};
+pub use crate::credentials::SetIds;
 pub use crate::files::names::to_text;
 pub use crate::memory::Pages;
 pub use crate::signals::SignalInfo;
-pub use programs::{ProgramFile, let_clock_tick, mount};
+pub use programs::{ProgramFile, let_clock_tick, mount, shown_path};
 pub use proxy::{Body, Caught, Proxy, SteadyClocks};
 pub use spawn::{Blank, Inputs, StartBlank, allow_children};
 

@@ -5,17 +5,21 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use tumult_kernel::disk::Last;
+use tumult_kernel::disk::{Last, Of};
 
 use super::proxy::spawn_main;
 use super::{Body, Proxy, Remote};
 use crate::calls::limits;
 use crate::calls::process::NAME_LEN_MAX;
+use crate::credentials::SetIds;
 use crate::errno::Errno;
-use crate::files::{FileStatus, Flags, Location, MemoryFile, OpenFile, canonical, names, resolve_path};
+use crate::files::{
+    Directory, FileStatus, Flags, Location, MemoryFile, OpenFile, canonical, imports, names, resolve_path,
+};
+use crate::identity::Setting;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::{ordinary, signals, wait};
+use crate::{signals, wait};
 
 /// Maximum number of processes of a machine, so that a program which forks without end cannot exhaust the real one.
 const PROCESSES_MAX: usize = 2048;
@@ -24,6 +28,12 @@ const PROCESSES_MAX: usize = 2048;
 pub fn mount(paths: &[PathBuf]) {
     let me = crate::thread::me().expect("a simulated thread makes the call");
     tumult_interpose::outside(|| Proxy(me).mount(paths));
+}
+
+/// Returns the path under which the machine of the calling thread knows a mapped real file.
+pub fn shown_path(real: &str) -> String {
+    let in_image = crate::thread::me().and_then(|me| me.machine().files.root.as_ref()?.shown(real));
+    in_image.unwrap_or_else(|| real.to_owned())
 }
 
 /// From now on, each read advances the clock of the calling thread's machine by `tick_us`, unless the test has set a time.
@@ -40,6 +50,8 @@ pub struct ProgramFile {
     pub path: String,
     /// Whether the path is one of the real file system.
     pub is_real: bool,
+    /// The IDs that the file gives to its process.
+    pub set_ids: SetIds,
 }
 
 #[expect(clippy::missing_errors_doc, reason = "the errors are those of the system calls")]
@@ -83,9 +95,12 @@ impl Proxy {
         Ptr::<u8>::new(address).string(self.0).map(std::borrow::Cow::into_owned).map_err(|error| error.0)
     }
 
-    /// Lets the remote processes of the machine read real files and folders, which have absolute paths.
+    /// Lets the remote processes of the machine read real files and folders, which have absolute paths. A machine with an image
+    /// gets none.
     pub fn mount(&self, paths: &[PathBuf]) {
-        self.0.machine().files.mounts.add(paths);
+        if self.0.machine().files.root.is_none() {
+            self.0.machine().files.mounts.add(paths);
+        }
     }
 
     /// Opens a file that has the permission to be executed. An empty `path` stands for the file that is open at `dir`.
@@ -118,6 +133,23 @@ impl Proxy {
         !self.is_dismissed()
     }
 
+    /// Gives the process the IDs of its new program, unless it has renounced new privileges. Returns whether it got any.
+    pub fn take_ids(&self, ids: SetIds) -> bool {
+        let settings = &self.0.process.identity.borrow().settings;
+        let takes = ids != SetIds::default() && settings.get(&Setting::NoNewPrivileges).is_none();
+        if takes {
+            self.0.process.credentials.borrow_mut().take(ids);
+        }
+        takes
+    }
+
+    /// Gives a process of a container image its account and its working directory, before it has a program.
+    pub fn enter_image(&self, (user, group): (u32, u32), groups: &[u32], directory: &str) {
+        self.set_user(user);
+        self.0.process.credentials.borrow_mut().set_groups(group, groups);
+        self.0.process.files.change_directory(Directory::Fixed(directory.to_owned().into()));
+    }
+
     /// Waits until a condition on the processes of the machine holds, or the thread is dismissed.
     fn wait_for_machine(&self, why: &'static str, holds: &dyn Fn() -> bool) {
         wait::until(self.0, why, None, |me| {
@@ -140,29 +172,39 @@ fn open_program(me: &Thread, location: Location) -> Result<ProgramFile, Errno> {
     if matches!(&status, FileStatus::Disk(file, _) if me.machine().files.is_open_for_writing(file.ino)) {
         return Err(Errno(libc::ETXTBSY));
     }
+    // Other machines behave as if their files were mounted with `nosuid`.
+    let set_ids = if me.machine().files.root.is_some() { SetIds::of(&status.stat()) } else { SetIds::default() };
     // A copy through the disk would be slow, and would have no lines in reports.
-    let untouched = if let Location::Disk(path) = &location { ordinary::untouched_file(me, path) } else { None };
+    let untouched = match &location {
+        Location::Disk(path) if me.machine().ordinary.is_some() => imports::untouched_file(me, Of::Path(path)),
+        _ => None,
+    };
     match untouched.map_or(location, Location::Real) {
         Location::Real(path) => {
             let path = names::to_real(&path).canonicalize()?;
-            Ok(ProgramFile { file: File::open(&path)?, path: names::from_real(path), is_real: true })
+            Ok(ProgramFile { file: File::open(&path)?, path: names::from_real(path), is_real: true, set_ids })
         }
         Location::Disk(path) => {
             let file = OpenFile::open(me, &path, Flags(libc::O_RDONLY), 0)?;
             let copy = file.real_copy();
             file.release();
-            Ok(ProgramFile { file: copy?, path: canonical(&path), is_real: false })
+            Ok(ProgramFile { file: copy?, path: canonical(&path), is_real: false, set_ids })
         }
         Location::Descriptor(fd) => {
             let open = me.process.open_at(fd)?;
             if let Some(MemoryFile { file, .. }) = MemoryFile::behind(&open) {
-                return Ok(ProgramFile { file: file.try_clone()?, path: format!("/dev/fd/{fd}"), is_real: false });
+                return Ok(ProgramFile {
+                    file: file.try_clone()?,
+                    path: format!("/dev/fd/{fd}"),
+                    is_real: false,
+                    set_ids,
+                });
             }
             let Ok(file) = open.downcast::<OpenFile>(0) else {
                 return open_program(me, Location::Real(open.object.path().ok_or(Errno(libc::EACCES))?));
             };
             let path = file.name().unwrap_or_else(|| format!("/dev/fd/{fd}"));
-            Ok(ProgramFile { file: file.real_copy()?, path, is_real: false })
+            Ok(ProgramFile { file: file.real_copy()?, path, is_real: false, set_ids })
         }
         _ => Err(Errno(libc::EACCES)),
     }

@@ -104,7 +104,9 @@ impl TcpSocket {
         if !is_own(to.ip()) || with(|w| w.net.tcp.common.ports.listening(self.process).any(|port| port == to.port())) {
             return None;
         }
-        let server = with(|w| w.net.published.get(&to.port()).copied());
+        // The loopback of a container has only its own ports.
+        let has_image = crate::thread::me().is_some_and(|me| me.machine().files.root.is_some());
+        let server = with(|w| w.net.published.get(&to.port()).copied()).filter(|_| !has_image);
         if server.is_none() {
             runtime::current().executables.borrow_mut().note_unserved(self.process, to.port());
         }

@@ -35,16 +35,25 @@ use tumult_runtime::runtime::Factory;
 /// declaration of the process panics with an explanation.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
     let invocation = Invocation { program: program.as_ref().into(), ..Invocation::default() };
-    Command { invocation, files: vec![], readiness: None, preparation: vec![] }
+    Command {
+        invocation,
+        files: vec![],
+        readiness: None,
+        preparation: vec![],
+        #[cfg(feature = "images")]
+        container: None,
+    }
 }
 
-/// A process function created by [`command`].
+/// A process function created by [`command`] or by `image`.
 #[derive(Clone, Debug)]
 pub struct Command {
     pub(crate) invocation: Invocation,
     files: Vec<InitialFile>,
     readiness: Option<Box<Readiness>>,
     preparation: Vec<Self>,
+    #[cfg(feature = "images")]
+    pub(crate) container: Option<super::container::Container>,
 }
 
 impl Command {
@@ -101,7 +110,7 @@ impl Command {
 
     /// Runs the process as a user other than `user`, whose ID is 1000: `root`, `daemon`, `www-data`, `nobody`, or a
     /// number. The files of its disk belong to that user. As in a container, root can change owners and users, but not
-    /// the machine.
+    /// the machine. In an image, the names are those of its `/etc/passwd`, and a colon and a group can follow.
     pub fn user(mut self, user: impl Into<String>) -> Self {
         self.invocation.user = Some(user.into());
         self
@@ -135,7 +144,7 @@ impl Command {
     }
 
     /// Marks the process as ready once `probe`, such as `pg_isready`, has exited with 0. The probe runs on the machine
-    /// of the process, every 100 ms after the other conditions have held.
+    /// of the process, and in its image if it has one, every 100 ms after the other conditions have held.
     ///
     /// # Panics
     /// Panics if `probe` has a preparation or a readiness condition of its own.
@@ -164,8 +173,20 @@ impl Command {
     #[track_caller]
     pub fn prepare(mut self, step: Self) -> Self {
         step.assert_plain("prepare");
+        #[cfg(feature = "images")]
+        assert!(step.container.is_none(), "invalid command for `prepare`: it has an image; use `process::command`");
         self.preparation.push(step);
         self
+    }
+
+    /// Returns the invocation with the settings of its image, if it has one.
+    #[track_caller]
+    pub(crate) fn complete_invocation(&self) -> Invocation {
+        #[cfg(feature = "images")]
+        if let Some(container) = &self.container {
+            return container.complete(&self.invocation);
+        }
+        self.invocation.clone()
     }
 
     #[track_caller]
@@ -191,12 +212,23 @@ impl ProcessFunction<ExitStatus> for Command {
         &self.preparation
     }
 
-    fn readiness(&self) -> Option<&Readiness> {
-        self.readiness.as_deref()
+    fn readiness(&self) -> Option<Readiness> {
+        let readiness = self.readiness.as_deref()?.clone();
+        #[cfg(feature = "images")]
+        let readiness = Readiness {
+            commands: readiness.commands.into_iter().map(|probe| self.in_own_image(probe)).collect(),
+            ..readiness
+        };
+        Some(readiness)
+    }
+
+    #[cfg(feature = "images")]
+    fn as_command(&self) -> Option<&Self> {
+        Some(self)
     }
 
     fn into_factory(self, finished: impl Fn(ExitStatus) + 'static) -> Factory {
-        factory(self.invocation, Rc::new(finished))
+        factory(self.complete_invocation(), Rc::new(finished))
     }
 }
 

@@ -68,9 +68,16 @@ pub trait ProcessFunction<T, Kind = Restarts>: 'static {
         &[]
     }
 
+    /// Returns the function if it is a command, which may have an image.
+    #[cfg(feature = "images")]
+    #[doc(hidden)]
+    fn as_command(&self) -> Option<&super::Command> {
+        None
+    }
+
     /// Returns the conditions with which the process says that it is ready.
     #[doc(hidden)]
-    fn readiness(&self) -> Option<&Readiness> {
+    fn readiness(&self) -> Option<Readiness> {
         None
     }
 

@@ -4,6 +4,8 @@
 
 #[cfg(feature = "executables")]
 mod command;
+#[cfg(feature = "images")]
+mod container;
 mod error;
 mod function;
 mod once;
@@ -16,6 +18,10 @@ mod readiness;
 
 #[cfg(feature = "executables")]
 pub use command::{Command, command};
+#[cfg(feature = "images")]
+pub(crate) use container::or_refuse;
+#[cfg(feature = "images")]
+pub use container::{ContainerInternals, image, open_image};
 pub(crate) use error::{error_of, error_of_any};
 pub(crate) use function::{FileSource, InitialFile};
 pub use function::{ProcessFunction, Restarts, RunsOnce};

@@ -196,8 +196,8 @@ where
         &self.files
     }
 
-    fn readiness(&self) -> Option<&Readiness> {
-        self.readiness.as_deref()
+    fn readiness(&self) -> Option<Readiness> {
+        self.readiness.as_deref().cloned()
     }
 
     fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {

@@ -5,7 +5,8 @@ use std::time::Duration;
 /// The conditions that must all hold before a process is ready.
 #[derive(Clone, Debug, Default)]
 pub struct Readiness {
-    pub(crate) ports: Vec<u16>,
+    /// Sets of ports. It must listen on one of each.
+    pub(crate) ports: Vec<Vec<u16>>,
     /// Texts that lines of its output must contain.
     pub(crate) texts: Vec<String>,
     #[cfg(feature = "executables")]
@@ -20,7 +21,7 @@ impl Readiness {
     #[track_caller]
     pub(crate) fn add_port(&mut self, port: u16) {
         assert!(port != 0, "invalid port 0 for `ready_on_port`: no socket listens there; pass the port of the server");
-        self.ports.push(port);
+        self.ports.push(vec![port]);
     }
 
     #[track_caller]

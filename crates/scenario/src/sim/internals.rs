@@ -52,6 +52,9 @@ pub trait SimInternals {
     /// Marks a process as ready once it has finished.
     fn ready_on_finish(&mut self, process: Process);
 
+    /// Marks a process as ready once it listens on one of these TCP `ports`.
+    fn ready_on_any_port(&mut self, process: Process, ports: Vec<u16>);
+
     /// Returns the plain test of this run, if several share their servers. It changes when the run continues from a snapshot.
     fn selected_test(&self) -> Option<&str>;
 
@@ -161,6 +164,10 @@ impl SimInternals for Sim {
 
     fn ready_on_finish(&mut self, process: Process) {
         Self::ready_on_finish(self, process);
+    }
+
+    fn ready_on_any_port(&mut self, process: Process, ports: Vec<u16>) {
+        Self::ready_on_any_port(self, process, ports);
     }
 
     fn declare_timeout(&mut self, client: Process, timeout: Duration) {

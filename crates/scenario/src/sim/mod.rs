@@ -15,6 +15,8 @@ mod faults;
 mod hints;
 mod histories;
 mod hooks;
+#[cfg(feature = "images")]
+mod images;
 mod internals;
 mod invariants;
 mod isolation;
@@ -288,6 +290,8 @@ impl Sim {
             self.isolate();
         }
         let id = self.reserve(name, primary, std::any::type_name::<T>());
+        #[cfg(feature = "images")]
+        self.install_image(id, function.as_command());
         #[cfg(feature = "executables")]
         self.prepare_disk(id, function.preparation());
         self.copy_files(id, function.files());

@@ -36,6 +36,9 @@ pub(super) struct Startup {
     pub(super) remains: Option<remains::DataAfterStart>,
     /// The processes that are ready once they listen on a port.
     pub(super) listeners: Vec<Process>,
+    /// The container image of each process that has one.
+    #[cfg(feature = "images")]
+    pub(super) images: BTreeMap<Process, std::sync::Arc<tumult_images::Image>>,
 }
 
 impl Sim {
@@ -110,16 +113,21 @@ impl Sim {
         self.conditions_of(process).declared.finishes = true;
     }
 
+    /// Marks a process as ready once it listens on one of these TCP `ports`.
+    pub(super) fn ready_on_any_port(&mut self, process: Process, ports: Vec<u16>) {
+        self.conditions_of(process).declared.ports.push(ports);
+    }
+
     /// Adopts the conditions of a process function.
     #[track_caller]
-    pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<&Readiness>) {
+    pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<Readiness>) {
         if let Some(readiness) = readiness {
-            self.conditions_of(process).declared = readiness.clone();
             #[cfg(feature = "executables")]
             for command in &readiness.commands {
                 self.copy_files(process, crate::process::ProcessFunction::files(command));
                 self.conditions_of(process).probes.push(probe::Probe::new(command));
             }
+            self.conditions_of(process).declared = readiness;
         }
     }
 

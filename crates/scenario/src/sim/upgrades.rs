@@ -40,6 +40,8 @@ impl Sim {
             "failed to declare a new release of `{}`: an upgrade keeps the disk; remove `prepare`",
             self.name(process)
         );
+        #[cfg(feature = "images")]
+        self.assert_same_image(process, function.as_command());
         self.add_files_of_release(process, function.files());
         let factory = self.factory(process, function, error_of_any);
         self.add_release(process, factory);

@@ -12,7 +12,7 @@ use super::{check_flags, last_link, read_path};
 use crate::credentials::{Capability, KEPT};
 use crate::errno::Errno;
 use crate::files::{
-    Device, FileStatus, Location, MemoryFile, OpenFile, perform_at_path, permissions, resolve_path, with_disk,
+    Device, FileStatus, Location, MemoryFile, OpenFile, perform_at_path, permissions, resolve_path, root, with_disk,
 };
 use crate::memory::Ptr;
 use crate::objects::assertions::Assertions;
@@ -162,6 +162,7 @@ impl Target {
     pub(super) fn set(&self, me: &Thread, attribute: Attribute<'_>) -> Result<(), Errno> {
         match self {
             Self::Path(path) => {
+                root::check_writable(me, path)?;
                 perform_at_path(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
                 me.machine().files.watches.report_change(path, libc::IN_ATTRIB);
             }
@@ -175,6 +176,9 @@ impl Target {
                     return Ok(());
                 }
                 let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
+                if me.machine().files.root.is_some() {
+                    file.name().map_or(Ok(()), |path| root::check_writable(me, &path))?;
+                }
                 file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
                 file.report(libc::IN_ATTRIB);
             }

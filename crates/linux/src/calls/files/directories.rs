@@ -72,7 +72,7 @@ pub(crate) fn list_entries(me: &Thread, open: &Open) -> Result<Vec<Entry>, Errno
     let directory = open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?;
     // A directory that was removed has no entries.
     let Some(path) = directory.name() else { return Ok(all) };
-    ordinary::import_names(me, &path);
+    crate::files::imports::import_names(me, &path);
     let entries = perform_at_path(me, &path, Action::ReadDir, |d, _| d.read_dir(&path))?;
     me.machine().files.watches.report_change(&path, libc::IN_ACCESS);
     all.extend(entries.into_iter().map(|entry| Entry {

@@ -1,7 +1,7 @@
 //! Memory mappings: `mmap` and related calls. Anonymous memory is real.
 
 use std::ffi::c_int;
-use std::os::fd::AsRawFd as _;
+use std::os::fd::{AsRawFd as _, RawFd};
 
 use libc::off64_t;
 use tumult_kernel::disk::{Action, At};
@@ -48,10 +48,7 @@ pub(crate) fn mmap(
         return Ok(address);
     }
     if let Ok(real) = open.downcast::<RealFile>(0) {
-        if flags & libc::MAP_TYPE != libc::MAP_PRIVATE && protection & libc::PROT_WRITE != 0 {
-            return Err(Errno(libc::EACCES));
-        }
-        return pages.map(me, protection, flags, Some((real.descriptor()?, offset)));
+        return map_read_only(me, pages, protection, flags, (real.descriptor()?, offset));
     }
     if open.downcast::<Device>(0).is_ok() {
         return map_anonymous(me, pages, protection, flags);
@@ -61,6 +58,10 @@ pub(crate) fn mmap(
         Err(Errno(libc::EISDIR)) => return Err(Errno(libc::ENODEV)),
         Err(_) => return Err(Errno(libc::EACCES)),
         Ok(_) => {}
+    }
+    if let Some(real) = file.unchanged() {
+        remove_if_fixed(me, pages, flags);
+        return map_read_only(me, pages, protection, flags, (real.as_raw_fd(), offset));
     }
     match flags & libc::MAP_TYPE {
         libc::MAP_PRIVATE => map_copy(me, pages, protection, flags, file, offset),
@@ -164,6 +165,20 @@ fn map_anonymous(me: &Thread, pages: Pages, protection: c_int, flags: c_int) -> 
         real.inspect(|real| maps.keep_open(ino, real));
     }
     Ok(address)
+}
+
+/// Maps a real file that is open for reading, from an offset on.
+fn map_read_only(
+    me: &Thread,
+    pages: Pages,
+    protection: c_int,
+    flags: c_int,
+    from: (RawFd, u64),
+) -> Result<usize, Errno> {
+    if flags & libc::MAP_TYPE != libc::MAP_PRIVATE && protection & libc::PROT_WRITE != 0 {
+        return Err(Errno(libc::EACCES));
+    }
+    pages.map(me, protection, flags, Some(from))
 }
 
 /// Creates a private mapping: new memory with the current contents of the file.

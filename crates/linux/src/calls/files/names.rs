@@ -11,10 +11,10 @@ use tumult_runtime::disk::gate;
 use super::{locate, read_path};
 use crate::descriptors::Open;
 use crate::errno::Errno;
+use crate::files::imports::import_names;
 use crate::files::names::to_real;
 use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path, with_disk};
 use crate::memory::Ptr;
-use crate::ordinary;
 use crate::thread::Thread;
 use crate::wait::block_on;
 
@@ -87,7 +87,7 @@ pub(crate) fn renameat2(
     permissions::check_removal(me, from)?;
     permissions::check_removal(me, to)?;
     permissions::check_creation(me, to)?;
-    ordinary::import_names(me, to);
+    import_names(me, to);
     // The stores to a mapping precede the rename, also for a power loss.
     if let Ok(file) = with_disk(me, |disk| disk.metadata_as(from, Last::Entry)) {
         me.machine().files.maps.borrow().write_back(file.ino);
@@ -195,7 +195,7 @@ pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<
 }
 
 fn remove_directory(me: &Thread, path: &str) -> Result<(), Errno> {
-    ordinary::import_names(me, path);
+    import_names(me, path);
     // Checked by spelling: Linux rejects these paths whatever directory they lead to.
     match path.trim_end_matches('/').rsplit('/').next() {
         Some(".") => Err(Errno(libc::EINVAL)),

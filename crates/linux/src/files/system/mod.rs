@@ -235,6 +235,8 @@ fn of_process(me: &Thread, process: &Process, names: &[&str]) -> Vec<(String, No
             .map(|(name, link)| (name, Node::Link(link))),
     );
     found.push(("fd", Node::Directory));
+    // Entry points read it to find the limits of their container.
+    found.extend(me.machine().files.root.as_ref().map(|_| file(("cgroup", |_| "0::/\n".into()))));
     found.extend(names.is_empty().then_some(("task", Node::Directory)));
     found.extend((pid == me.process.pid()).then_some(("maps", Node::Maps)));
     sorted(found.into_iter().map(named).collect())

@@ -138,6 +138,9 @@ struct Entry {
     end: Option<String>,
 }
 
+/// The port of Docker's API. Among the unserved ports, it also stands for Docker's socket.
+pub const DOCKER_PORT: u16 = 2375;
+
 /// The facts, during the run.
 #[derive(Debug, Default)]
 pub struct Executables {

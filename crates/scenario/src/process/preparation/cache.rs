@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::sim::output_folder;
 use tumult_base::collections::StableHasher;
-use tumult_executables::real_files::{self, Inputs, Stamp};
+use tumult_executables::real_files::{self, Inputs, Stamp, create_private};
 use tumult_kernel::disk::{Snapshot, SnapshotInternals as _};
 
 const FOLDER: &str = "prepared";
@@ -50,7 +50,7 @@ struct Manifest {
 
 impl Entry {
     pub(super) fn new(key: String) -> Self {
-        Self { path: folder().join(format!("{:016x}", checksum(key.as_bytes()))), key }
+        Self { path: folder(FOLDER).join(format!("{:016x}", checksum(key.as_bytes()))), key }
     }
 
     /// Returns the content, unless it is missing, damaged or outdated.
@@ -108,29 +108,20 @@ impl Entry {
     }
 }
 
-/// Returns the folder of the entries: in `TUMULT_CACHE`, in the user's cache, or without a writable one beside the artifacts.
+/// Returns the folder with this `name`: in `TUMULT_CACHE`, in the user's cache, or without a writable one beside the artifacts.
 #[expect(clippy::disallowed_methods, reason = "the place of the cache does not affect a run")]
-fn folder() -> PathBuf {
-    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+pub(crate) fn folder(name: &str) -> PathBuf {
+    let variable = |key: &str| std::env::var_os(key).filter(|value| !value.is_empty()).map(PathBuf::from);
     let of_user = || {
         let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")))?.join("tumult");
-        (cache.join(FOLDER).is_dir() || create_private(&cache.join(FOLDER)).is_ok()).then_some(cache)
+        (cache.join(name).is_dir() || create_private(&cache.join(name)).is_ok()).then_some(cache)
     };
-    variable("TUMULT_CACHE").or_else(of_user).unwrap_or_else(|| artifacts().with_file_name("tumult-cache")).join(FOLDER)
+    variable("TUMULT_CACHE").or_else(of_user).unwrap_or_else(|| artifacts().with_file_name("tumult-cache")).join(name)
 }
 
 fn artifacts() -> PathBuf {
     // Cargo runs tests in the folder of their package.
     output_folder(std::env::current_exe().ok().as_deref(), Path::new("."))
-}
-
-/// Creates a folder that only this user can read, because disks contain passwords.
-fn create_private(folder: &Path) -> io::Result<()> {
-    folder.parent().map_or(Ok(()), fs::create_dir_all)?;
-    let mut builder = fs::DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(folder)
 }
 
 /// Returns the snapshot in a `.disk` file, which has this stamp.

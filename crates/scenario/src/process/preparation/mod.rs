@@ -3,7 +3,7 @@
 //! The key of a step contains everything that the test declares for it and for the steps before it. The real files that
 //! the steps have used, such as libraries and further executables, are known only afterwards, so the entry lists them.
 
-mod cache;
+pub(super) mod cache;
 
 use std::fmt::Write as _;
 use std::hash::{Hash as _, Hasher as _};

@@ -69,7 +69,9 @@ impl Conditions {
         self.functions.retain_mut(|condition| !condition());
         {
             let world = run.world.borrow();
-            self.declared.ports.retain(|port| world.net.tcp.common.ports.listening(process).all(|open| open != *port));
+            self.declared
+                .ports
+                .retain(|any| world.net.tcp.common.ports.listening(process).all(|open| !any.contains(&open)));
             self.declared.finishes &= world.processes.get(process).state != State::Ended(Exit::Finished);
             let output = &world.processes.get(process).output;
             self.declared.texts.retain(|text| output.as_ref().is_some_and(|watch| watch.missing.contains(text)));
@@ -95,7 +97,9 @@ impl Conditions {
         let world = run.world.borrow();
         let open: Vec<String> = world.net.tcp.common.ports.listening(process).map(|port| port.to_string()).collect();
         let instead = if open.is_empty() { String::new() } else { format!(" (only at {})", open.join(", ")) };
-        let ports = self.declared.ports.iter().map(|port| format!("it has not listened at port {port}{instead}"));
+        let either = |ports: &[u16]| ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" or ");
+        let ports =
+            self.declared.ports.iter().map(|any| format!("it has not listened at port {}{instead}", either(any)));
         let texts = self.declared.texts.iter().map(|text| format!("it has not printed {text:?}"));
         let functions = self.functions.first().map(|_| "the condition of `ready_when` is false".to_owned());
         let end = self.declared.finishes.then(|| "it has not finished successfully".to_owned());

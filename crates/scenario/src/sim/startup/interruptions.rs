@@ -36,7 +36,8 @@ impl SimConfig {
 
 impl Sim {
     /// Keeps searches from disturbing the requests that `process` sends before it is [ready](Self::ready_on_port), as for a
-    /// process that only loads test data. The server presets do this themselves.
+    /// process that only loads test data. The server presets do this themselves. If the process runs a container image,
+    /// the files that it has written by then also become durable.
     pub fn spare_startup(&mut self, process: Process) {
         self.startup.interruptions.spared.push(process);
     }
@@ -95,6 +96,13 @@ impl Sim {
     pub(super) fn note_ready(&mut self, mut waiting: Vec<Process>) {
         let now = self.now();
         waiting.retain(|process| !self.startup.conditions.contains_key(process));
+        #[cfg(feature = "images")]
+        for process in waiting.iter().filter(|process| self.startup.images.contains_key(process)) {
+            // Its entry point has done the work of a preparation, which is durable. Only a fault can prevent that.
+            if self.startup.interruptions.spared.contains(process) {
+                _ = self.run.world.borrow_mut().disks.get_mut(*process).sync_disk();
+            }
+        }
         self.startup.interruptions.ready_at.extend(waiting.into_iter().map(|process| (process, now)));
     }
 

@@ -28,8 +28,12 @@ pub(super) struct Probe {
 impl Probe {
     #[track_caller]
     pub(super) fn new(command: &Command) -> Rc<Self> {
-        let name = command.invocation.program.display().to_string();
-        let executable = Executable::find(command.invocation.clone()).or_panic();
+        let invocation = command.complete_invocation();
+        // Most health checks of images are scripts, whose program says nothing.
+        let arguments = invocation.arguments.iter().filter(|_| invocation.in_image.is_some());
+        let words: Vec<_> =
+            [&invocation.program].into_iter().chain(arguments).map(|word| word.to_string_lossy()).collect();
+        let (name, executable) = (words.join(" "), Executable::find(invocation).or_panic());
         Rc::new(Self { name, executable, is_due: Cell::new(false), status: Cell::new(None) })
     }
 
