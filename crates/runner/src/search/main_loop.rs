@@ -28,6 +28,7 @@ use crate::text::visible;
 use tumult_base::judge::Obligation;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
+use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
@@ -51,6 +52,8 @@ pub(super) struct RunDigest {
     /// An estimate of the CPU time of its executables, and the part of it for their start-up.
     pub(super) cost: Duration,
     pub(super) start_cost: Duration,
+    /// Whether it is an ordinary test that has looked for Docker.
+    pub(super) seeks_docker: bool,
     pub(super) failure: Option<Box<Failure>>,
     pub(super) test_failure: Option<Box<TestFailure>>,
     killed_by: Option<i32>,
@@ -74,6 +77,7 @@ impl RunDigest {
             calls: outcome.executables.calls,
             cost: outcome.executables.cost,
             start_cost: outcome.executables.start_cost,
+            seeks_docker: outcome.executables.unserved_ports.contains(&DOCKER_PORT),
             killed_by: outcome.killed_by,
             output_lines: outcome.executables.output_lines,
             has_declared_faults: outcome.limits.has_declared,

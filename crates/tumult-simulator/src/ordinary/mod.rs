@@ -29,6 +29,7 @@ use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settin
 use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
 use tumult_runner::text::visible;
+use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Sim};
 
@@ -41,6 +42,10 @@ pub(crate) use series::run;
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
 const NATIVE_LIMIT: Duration = Duration::from_secs(300);
 const COMPARISON_LIMIT: Duration = Duration::from_secs(30);
+
+/// The way to give a test the servers for which it asks Docker.
+const INSTEAD_OF_DOCKER: &str = "name your Compose file or your images in an experiment file, pass that to `--deployment`, \
+    and let the test use a variable such as DATABASE_URL if it is set";
 
 /// Maximum number of missing paths that a report names.
 const PATHS_MAX: usize = 3;
@@ -116,6 +121,10 @@ fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &
             judged.report.get_or_insert_default().add(Label::Missing, &line, "");
         }
     }
+    if judged.finding != Finding::Passed && census.seeks_docker() {
+        let line = format!("Docker, which the simulation lacks: {INSTEAD_OF_DOCKER}");
+        judged.report.get_or_insert_default().add(Label::Missing, &line, "");
+    }
     if judged.finding == Finding::Failing && !hangs && census.tally().overran == 0 {
         name_needed_tests(&census, request, &mut judged);
     }
@@ -161,12 +170,8 @@ fn missing_servers(seen: &Observation) -> Vec<String> {
         let option = option_for(*port).unwrap_or_else(|| format!("--server KIND://localhost:{port}"));
         format!("a server at port {port} of localhost: `{option}` starts one in the simulation")
     };
-    let docker = seen.message.to_ascii_lowercase().contains("docker").then(|| {
-        "perhaps Docker, which the simulation lacks: start a server with `--server`, and let the test use its variable, \
-         such as DATABASE_URL, instead of a container"
-            .to_owned()
-    });
-    seen.unserved_ports.range(..FIRST_EPHEMERAL).take(PATHS_MAX).map(describe).chain(docker).collect()
+    let ports = seen.unserved_ports.range(..FIRST_EPHEMERAL).filter(|port| **port != DOCKER_PORT);
+    ports.take(PATHS_MAX).map(describe).collect()
 }
 
 /// Describes the variables and the paths that only the real machine has.
@@ -203,7 +208,9 @@ fn describes_real_machine(name: &str) -> bool {
 fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
     let (gap, is_group) = (gap(census.endings(), request), request.is_group());
     let seeds = (!census.is_repetition()).then(|| census.tally());
-    let native = if request.runs_natively { plain::Native::Available } else { plain::Native::Off };
+    // Outside the simulation, such a test would start real containers.
+    let native =
+        if request.runs_natively && !census.seeks_docker() { plain::Native::Available } else { plain::Native::Off };
     let (mut seen, mut comparison) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
     let mut examined = None;
     loop {

@@ -11,11 +11,13 @@ use tumult_sim::fault::FaultKind;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
+use super::INSTEAD_OF_DOCKER;
 use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
 use crate::experiment_file::test_servers::{TestServers, option_for};
 use crate::plain_test;
+use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 
@@ -180,6 +182,11 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
         let why =
             || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
         ledger.miss(Obligation::Connection, &option, &why);
+    }
+    if executables.unserved_ports.contains(&DOCKER_PORT) {
+        let why =
+            || format!("it passes although it has not found Docker, so it may skip its work; {INSTEAD_OF_DOCKER}");
+        ledger.miss(Obligation::Connection, "Docker", &why);
     }
     let contacts = &executables.contacts;
     if !contacts.entries().is_empty() {

@@ -92,13 +92,17 @@ impl Census<'_> {
         if is_cause { ddmin(offered, &mut |part| fails(0, part)) } else { vec![] }
     }
 
+    /// Returns whether a seed has looked for the socket or the port of Docker.
+    pub fn seeks_docker(&self) -> bool {
+        self.digests.iter().any(|(_, run)| run.seeks_docker)
+    }
+
     /// Repeats the first failing seed, to see what it looks for.
     pub fn observe_failure(&self) -> Observation {
         let first = self.digests.iter().find_map(|(_, run)| run.config.as_ref().zip(run.failure.as_ref()));
         let run = first.and_then(|(config, failure)| observed_run(&self.runner, config, Some(&failure.signature())));
         let run = run.unwrap_or_default();
-        let message = run.test.failure.as_ref().map(|failure| failure.message.clone()).unwrap_or_default();
-        Observation { unserved_ports: run.unserved_ports.clone(), message, steps: Threads::new(run, true).steps }
+        Observation { unserved_ports: run.unserved_ports.clone(), steps: Threads::new(run, true).steps }
     }
 }
 
@@ -108,8 +112,6 @@ pub struct Observation {
     steps: Vec<Step>,
     /// The ports of its loopback at which it has found no server.
     pub unserved_ports: BTreeSet<u16>,
-    /// The reason for its failure, in the words of the test.
-    pub message: String,
 }
 
 impl Observation {
