@@ -127,6 +127,8 @@ obligations! {
     Variable => EveryRun(Warning), Some("withheld-variables");
     /// A pass does not depend on the absence of a server.
     Connection => EveryRun(Warning), Some("absent-servers");
+    /// The simulation honours each key of a Compose service.
+    ComposeKey => EveryRun(Warning), Some("compose-keys");
     /// No refused call makes a program write its files in another way.
     Call => EveryRun(Warning), Some("fallbacks");
     /// The children of a command end before it does.

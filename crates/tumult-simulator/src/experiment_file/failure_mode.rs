@@ -38,11 +38,13 @@ pub(super) struct FailureMode {
 
 /// The changes to a machine that prevent the failure.
 #[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `command` or `env`")]
+#[serde(deny_unknown_fields, expecting = "a table with `command`, `image` or `env`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Guard {
     /// A replacement command.
     pub(super) command: Option<Words>,
+    /// A replacement image.
+    pub(super) image: Option<String>,
     /// Environment variables to add or override.
     #[serde(default)]
     pub(super) env: BTreeMap<String, String>,
@@ -83,7 +85,7 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
 pub(super) fn all_in(folder: &Path) -> Modes {
     let mode_in = |path: &Path| {
         let name = path.file_name()?.to_str().filter(|name| Syntax::of(name).is_ok())?;
-        super::read(name, &std::fs::read(path).ok()?, |_| Ok(())).ok()?.failure_mode
+        super::read_in(folder, name, &std::fs::read(path).ok()?).ok()?.failure_mode
     };
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     entries.filter_map(|entry| mode_in(&entry.path())).map(|mode| (mode.id, mode.open)).collect()
@@ -92,7 +94,8 @@ pub(super) fn all_in(folder: &Path) -> Modes {
 /// Turns a definition into that of `prevent`.
 pub(super) fn apply_guards(definition: &mut Definition) {
     for machine in &mut definition.machines {
-        if let Some(Guard { command, env }) = &machine.guard {
+        if let Some(Guard { command, image, env }) = &machine.guard {
+            machine.image = image.clone().or(machine.image.take());
             machine.command = command.as_ref().unwrap_or(&machine.command).clone();
             machine.env.extend(env.clone());
         }

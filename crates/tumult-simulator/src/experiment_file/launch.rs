@@ -18,7 +18,7 @@ use super::definition::{Definition, Search};
 use super::failure_mode::{self, FailureMode, apply_guards};
 use super::secrets::Secrets;
 use super::syntax::Syntax;
-use super::{declare, load, missing, name, names, obligations, read, unphased};
+use super::{declare, load, missing, name, names, obligations, read_in, unphased};
 use crate::plain_test;
 
 /// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
@@ -158,7 +158,7 @@ fn orphans_in(folder: &Path) -> Vec<String> {
 fn names_in(path: &Path) -> Option<Result<Vec<String>, String>> {
     let name = path.file_name()?.to_str().filter(|name| Syntax::of(name).is_ok())?;
     let bytes = std::fs::read(path).ok()?;
-    match read(name, &bytes, |_| Ok(())) {
+    match read_in(path.parent()?, name, &bytes) {
         Ok(definition) => Some(Ok(names(&definition))),
         Err(_) => memchr::memmem::find(&bytes, b"title").map(|_| Err(name.to_owned())),
     }

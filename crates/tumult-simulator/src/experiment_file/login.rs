@@ -1,9 +1,10 @@
-//! [`Login`]: the way into a ready server, for the requests `sql` and `redis` and for the variables of a test.
+//! [`Login`]: the way into a server, for the requests `sql` and `redis` and for the variables of a test.
 
 use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tumult_servers::clients::{Error, PostgresClient, RedisClient};
+use tumult_servers::Database;
+use tumult_servers::clients::{Error, MysqlClient, PostgresClient, RedisClient};
 
 use super::server_url::ClientParts;
 use super::servers::ServerKind;
@@ -11,10 +12,13 @@ use super::servers::ServerKind;
 /// The characters that a part of a URL must escape.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Login {
     pub(crate) kind: ServerKind,
     pub(super) host: String,
+    pub(super) port: u16,
+    /// Whether the server is a preset, which lets tumult in without a password.
+    pub(super) is_preset: bool,
     /// Empty for a server without users, like the database.
     pub(super) user: String,
     pub(super) password: Option<String>,
@@ -23,19 +27,39 @@ pub(crate) struct Login {
 
 impl Login {
     pub(crate) fn address(&self) -> String {
-        format!("{}:{}", self.host, self.kind.port())
+        format!("{}:{}", self.host, self.port)
     }
 
     pub(crate) fn postgres(&self, database: &str, timeout: Duration) -> Result<PostgresClient, Error> {
-        let user = if self.password.is_some() { "tumult_check" } else { &self.user };
-        let session = [("user", user), ("role", &self.user), ("database", database)];
+        let user = if self.is_preset && self.password.is_some() { "tumult_check" } else { &self.user };
+        let password = self.password.as_deref().unwrap_or_default();
+        let session = [("user", user), ("password", password), ("role", &self.user), ("database", database)];
         PostgresClient::connect_with(&self.address(), &session, timeout)
+    }
+
+    pub(crate) fn mariadb(&self, timeout: Duration) -> Result<MysqlClient, Error> {
+        let password = self.password.as_deref().unwrap_or_default();
+        let (user, password) = if self.is_preset { ("root", "") } else { (&*self.user, password) };
+        MysqlClient::connect_as(&self.address(), user, password, timeout)
     }
 
     pub(crate) fn redis(&self, timeout: Duration) -> Result<RedisClient, Error> {
         let mut client = RedisClient::connect(&self.address(), timeout)?;
-        self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
+        let user = Some(&*self.user).filter(|user| !self.is_preset && !user.is_empty());
+        for password in self.password.iter().map(String::as_str) {
+            client.call(["AUTH"].into_iter().chain(user).chain([password]))?;
+        }
         Ok(client)
+    }
+
+    /// Describes a server that is no preset for the searches.
+    pub(super) fn database(&self) -> Database {
+        let database = match self.kind {
+            ServerKind::Postgres => Database::postgres(self.address(), &self.database),
+            ServerKind::Mariadb => Database::mariadb(self.address()),
+            _ => Database::redis(self.address()),
+        };
+        self.password.iter().fold(database.user(&self.user), Database::password)
     }
 
     /// Returns the usual variables that lead to the server at this `port` of the loopback.

@@ -16,7 +16,9 @@ const TOO_EARLY: [&str; 4] = ["not yet valid", "not valid yet", "NotValidYet", "
 pub(super) fn add_hints(sim: &Sim, definition: &Definition, folder: &Path) {
     let (now, executables) = (sim.now(), sim.inner().executables.borrow());
     for process in sim.processes() {
-        let Some(machine) = definition.machines.iter().find(|it| it.name.0.contains(&sim.name(process))) else {
+        let Some(machine) =
+            definition.machines.iter().find(|it| it.name.0.contains(&sim.name(process)) && it.image.is_none())
+        else {
             continue;
         };
         for (what, fix) in executables.kept_lines(process).filter_map(|line| missing_in(line, machine, folder)) {
@@ -36,8 +38,8 @@ fn missing_in(line: &str, machine: &Machine, folder: &Path) -> Option<(String, S
     };
     let file = |word: &str| {
         let (path, name) = (Path::new(word), Path::new(word).file_name()?.to_str()?);
-        let is_given =
-            machine.command.0[0] == word || machine.files.values().any(|real| folder.join(name).starts_with(real));
+        let is_given = machine.command.0.first().is_some_and(|program| program == word)
+            || machine.files.values().any(|real| folder.join(name).starts_with(real));
         if path.is_absolute() && path.is_file() && !is_given && !["/usr", "/bin"].iter().any(|it| path.starts_with(it))
         {
             return Some((

@@ -5,6 +5,7 @@
 //! | `encoding`, `syntax` | turn the bytes into a `definition`, and find the line of a `problem` |
 //! | `definition`, `values`, `placeholders` | the keys of a file and their types, from which the published schema is derived |
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
+//! | `compose`, `images`, `databases` | turn services into machines; complete machines from their images, and recognise their servers |
 //! | `launch`, `failure_mode` | start the search, or those of `repro` and `prevent` |
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
 //! | `test_servers`, `server_url` | give the same machines to `test` and `exec` |
@@ -22,13 +23,16 @@
 mod audit;
 mod check;
 mod client;
+mod compose;
 mod consistency;
+mod databases;
 mod declare;
 mod definition;
 mod encoding;
 mod failure_mode;
 mod flow;
 mod hypothesis;
+mod images;
 mod invariants;
 mod jobs;
 mod launch;
@@ -103,37 +107,40 @@ fn load(path: &Path, change: impl FnOnce(&mut Definition)) -> Result<(&str, Path
     let bytes = std::fs::read(path).map_err(unreadable)?;
     let absolute = std::path::absolute(path).map_err(unreadable)?;
     let folder = absolute.parent().unwrap_or(&absolute);
-    let definition = read_changed(shown, &bytes, change, |definition| {
+    let definition = parse(shown, &bytes, |definition| {
+        compose::add_services(definition, folder)?;
+        change(definition);
+        images::complete(definition, folder)?;
+        check::check(definition)?;
         check::search(definition)?;
         real_files::resolve(definition, folder)
     })?;
     Ok((shown, folder.to_owned(), definition))
 }
 
-/// Parses and checks the contents of the file `name`, and then applies `complete` to the definition.
-fn read(
-    name: &str,
-    bytes: &[u8],
-    complete: impl FnOnce(&mut Definition) -> Result<(), Problem>,
-) -> Result<Definition, String> {
-    read_changed(name, bytes, |_| (), complete)
+/// Parses the contents of a file in `folder`, for its names. Its keys are checked unless that needs an image.
+fn read_in(folder: &Path, name: &str, bytes: &[u8]) -> Result<Definition, String> {
+    parse(name, bytes, |definition| {
+        if definition.compose.is_some() || definition.machines.iter().any(|machine| machine.image.is_some()) {
+            return Ok(());
+        }
+        images::complete(definition, folder)?;
+        check::check(definition)
+    })
 }
 
-/// Does the same with a `change` before the checks.
-fn read_changed(
+/// Parses the contents of the file `name`, and then applies `complete` to the definition.
+fn parse(
     name: &str,
     bytes: &[u8],
-    change: impl FnOnce(&mut Definition),
     complete: impl FnOnce(&mut Definition) -> Result<(), Problem>,
 ) -> Result<Definition, String> {
     let syntax = Syntax::of(name)?;
     let text = encoding::decode(bytes).map_err(|(line, reason)| format!("{name}:{line}: {reason}"))?;
     let document = Document::new(syntax, &text);
     let definition = document.parse().and_then(|mut definition| {
-        change(&mut definition);
-        check::check(&definition)?;
-        complete(&mut definition)?;
-        Ok(definition)
+        definition.number_machines();
+        complete(&mut definition).map(|()| definition)
     });
     definition.map_err(|problem| problem.message(name, &text, |key| document.line_of(key)))
 }

@@ -33,8 +33,13 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
             }
         }
     }
-    for (key, machine) in keyed("machines", &mut definition.machines) {
+    for machine in &mut definition.machines {
+        let key = &machine.key;
         let mut resolve = |key: &str, words: &mut Words| {
+            // An image has its own programs.
+            if machine.image.is_some() {
+                return Ok(());
+            }
             let needs = command(key, words, folder)?;
             machine.needs.insert(words.0[0].clone(), needs);
             Ok::<_, Problem>(())
@@ -47,7 +52,7 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         if let Some(words) = machine.ready.as_mut().and_then(|ready| ready.command.as_mut()) {
             resolve(&format!("{key}.ready.command"), words)?;
         }
-        files(&key, &mut machine.files, folder)?;
+        files(key, &mut machine.files, folder)?;
         for (key, real) in keyed(&format!("{key}.read_only"), &mut machine.read_only) {
             file(&key, real, folder)?;
         }

@@ -12,12 +12,11 @@ use super::values::Span;
 const DELAY: Duration = Duration::from_secs(1);
 
 /// The restart policy for a command that exits. Default: `no`.
-#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Restart {
     /// Never restart.
-    #[default]
     No,
     /// Restart if the command exits with an error or is killed by a signal.
     OnFailure,
@@ -31,16 +30,16 @@ pub(super) enum Restart {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct RestartLimit {
     /// The number of starts that are allowed, like `StartLimitBurst`.
-    starts: NonZeroU32,
+    pub(super) starts: NonZeroU32,
     /// The interval in which they are counted, like `StartLimitIntervalSec`.
     pub(super) within: Span,
 }
 
 /// Returns the policy of a machine that restarts its command.
 pub(super) fn policy(machine: &Machine) -> Option<RestartPolicy> {
-    (machine.restart != Restart::No).then(|| RestartPolicy {
+    machine.restarts().then(|| RestartPolicy {
         delay: machine.restart_delay.map_or(DELAY, |it| it.0),
-        follows_success: machine.restart == Restart::Always,
+        follows_success: machine.restart == Some(Restart::Always),
         limit: machine.restart_limit.map(|it| StartLimit { starts: it.starts.get(), within: it.within.0 }),
     })
 }

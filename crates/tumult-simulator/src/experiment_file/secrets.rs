@@ -17,7 +17,7 @@ impl Secrets {
     /// Finds the passwords of the servers, and the secrets in variables, commands and requests.
     pub(super) fn of(definition: &mut Definition) -> Self {
         let (mut values, mut names) = (vec![], definition.process_names().map(str::to_owned).collect::<Vec<_>>());
-        for login in definition.servers.iter().map(super::servers::Server::login) {
+        for (_, login) in definition.logins() {
             values.extend(login.password);
             names.extend([login.kind.name(), login.user, login.database]);
         }
@@ -27,7 +27,13 @@ impl Secrets {
             let variables = machine.env.iter().chain(machine.guard.iter().flat_map(|guard| &guard.env));
             commands.extend(machine.guard.iter().filter_map(|guard| guard.command.as_ref()));
             values.extend(variables.flat_map(|(name, value)| in_variable(name, value)));
-            commands.extend([&machine.command].into_iter().chain(&machine.upgrade).chain(&machine.prepare));
+            commands.extend(
+                [&machine.command]
+                    .into_iter()
+                    .chain(&machine.entrypoint)
+                    .chain(&machine.upgrade)
+                    .chain(&machine.prepare),
+            );
             commands.extend(machine.ready.iter().filter_map(|ready| ready.command.as_ref()));
         }
         if let Some(test) = &definition.test {

@@ -1,4 +1,4 @@
-//! [`ServerUrl`]: the value of `--server`, which is a kind or a connection URL.
+//! [`ServerUrl`]: the value of `--server` and of the key `server`, which is a kind or a connection URL.
 //!
 //! The grammar is that of libpq, which also covers the URLs of the other servers. Parsers of web URLs reject or misread
 //! some of its forms, such as `postgres://app@/shop` and a `#` in a password.
@@ -10,6 +10,7 @@ use std::num::NonZeroU16;
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
 
+use super::login::Login;
 use super::servers::ServerKind::{self, Etcd, Mariadb, Nats, Postgres, Redis, S3};
 
 const NO_SOCKETS: &str = "the server has no Unix socket; use the host `localhost`";
@@ -59,7 +60,8 @@ impl ServerUrl {
         })
     }
 
-    fn read(option: &str) -> Result<Self, String> {
+    /// Does the same with only the reason as the error.
+    pub(super) fn read(option: &str) -> Result<Self, String> {
         let (scheme, rest) = split(option, "://");
         let kind = kind_of(scheme)?;
         let (credentials, rest) = split(rest, "/").0.rfind('@').map_or(("", rest), |at| (&rest[..at], &rest[at + 1..]));
@@ -120,6 +122,25 @@ impl ServerUrl {
         }
         self.for_clients.parameters.push(parameter.into());
         Ok(())
+    }
+
+    /// Returns the way into the machine `host` that runs this server, if tumult can read the data of its kind.
+    pub(super) fn login(self, host: &str) -> Option<Login> {
+        let user = match self.kind {
+            Postgres if self.user.is_empty() => "postgres".into(),
+            Mariadb if self.user.is_empty() => "root".into(),
+            Postgres | Mariadb | Redis => self.user,
+            Etcd | Nats | S3 => return None,
+        };
+        Some(Login {
+            kind: self.kind,
+            host: host.into(),
+            port: self.port.map_or(self.kind.port(), u16::from),
+            is_preset: false,
+            password: Some(self.password).filter(|password| !password.is_empty()),
+            database: if self.kind == Postgres && self.database.is_empty() { user.clone() } else { self.database },
+            user,
+        })
     }
 
     /// Returns whether a table of `servers` has the same kind.

@@ -163,6 +163,8 @@ impl Server {
         Login {
             kind: self.kind,
             host: self.machine_names()[0].clone(),
+            port: self.kind.port(),
+            is_preset: true,
             user: self.user.as_deref().unwrap_or(user).into(),
             password: self.password.clone(),
             database: self.database.as_deref().unwrap_or(database).into(),

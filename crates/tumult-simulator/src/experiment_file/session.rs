@@ -46,8 +46,10 @@ impl Connection {
         Ok(match login.kind {
             ServerKind::Postgres => Self::Postgres(login.postgres(&login.database, timeout)?),
             ServerKind::Mariadb => {
-                let mut client = MysqlClient::connect(&login.address(), timeout)?;
-                client.query(&format!("USE `{}`", login.database))?;
+                let mut client = login.mariadb(timeout)?;
+                if !login.database.is_empty() {
+                    client.query(&format!("USE `{}`", login.database))?;
+                }
                 Self::Mysql(client)
             }
             _ => {

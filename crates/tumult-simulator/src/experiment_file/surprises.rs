@@ -8,7 +8,6 @@ use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Cause, Invariant, Sim, Surprise, Time, Verdict, violated};
 
 use super::definition::Definition;
-use super::restart::Restart;
 use tumult_scenario::sim::SimInternals as _;
 
 /// The invariant of the descriptions that [`forbidden`] returns.
@@ -81,7 +80,7 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     values.dedup();
     lines.extend((!values.is_empty()).then(|| format!("if that is expected, write `allow = {values:?}`")));
     let can_start = || deaths(sim).iter().all(|death| sim.describe_failed_start(death).is_none());
-    if values.contains(&"crashes") && can_start() && definition.machines.iter().any(|it| it.restart == Restart::No) {
+    if values.contains(&"crashes") && can_start() && definition.machines.iter().any(|it| !it.restarts()) {
         lines.push("if a supervisor restarts it in production, give its machine a `restart`".into());
         let may_be_test = |death: &Death| {
             definition.machines.iter().any(|it| it.ready.is_none() && it.name.0.contains(&sim.name(death.process)))

@@ -3,6 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use tumult_base::judge::Obligation;
+use tumult_scenario::process::ContainerInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::Servers;
 use tumult_sim::process::{self, Command};
@@ -13,7 +14,7 @@ use super::definition::{Definition, Machine};
 use super::placeholders::Placeholders;
 use super::settings::Realism;
 use super::values::Words;
-use super::{restart, surprises};
+use super::{compose, restart, surprises};
 
 /// Declares the servers and the machines, and returns the former.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Option<Servers>> {
@@ -40,6 +41,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         sim.audit_state().dependencies.extend(processes);
         all.push(declared);
     }
+    let presets = sim.processes();
     for machine in &definition.machines {
         // The machines of one entry start together, because the members of a cluster need each other to become ready.
         let earlier = sim.processes();
@@ -52,13 +54,18 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
                 .iter()
                 .for_each(|it| sim.clock(process, tumult_sim::time::ClockConfig::default().read(it.0)));
             handle_exits(sim, process, machine);
-            sim.start_after(process, earlier.clone());
+            sim.start_after(process, if machine.service.is_some() { presets.clone() } else { earlier.clone() });
+            if !machine.awaited_ports.is_empty() {
+                sim.ready_on_any_port(process, machine.awaited_ports.clone());
+            }
             if machine.upgrade.as_ref() == Some(&machine.command) {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
                 sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
             }
         }
+        machine.login.iter().for_each(|login| login.database().declare(sim, sim.process_named(&login.host)));
     }
+    compose::connect(sim, definition);
     definition.focus.0.iter().for_each(|part| sim.focus(part));
     definition.spare.0.iter().for_each(|name| sim.spare(sim.process_named(name)));
     all
@@ -100,19 +107,36 @@ fn server(machine: &Machine, name: &str) -> Command {
     let Some(ready) = &machine.ready else { return server };
     let server = ready.port.into_iter().fold(server, Command::ready_on_port);
     let server = ready.output.iter().fold(server, Command::ready_on_output);
-    let probe = ready.command.iter().map(|words| command(machine, name, words));
+    // A probe gets the image of its machine by itself.
+    let probe = ready.command.iter().map(|words| with_settings(program(machine, name, words), machine, name));
     let server = probe.fold(server, Command::ready_on_command);
     ready.within.iter().fold(server, |server, within| server.ready_within(within.0))
 }
 
 fn command(machine: &Machine, name: &str, words: &Words) -> Command {
-    let values = Placeholders { machine: Some(name), ..Placeholders::default() };
+    let Some(image) = &machine.image else { return with_settings(program(machine, name, words), machine, name) };
+    let command = process::image(image).args(filled(name, &words.0));
+    let command = machine.entrypoint.iter().fold(command, |command, words| command.entrypoint(filled(name, &words.0)));
+    let service = machine.service.iter();
+    let command = service.clone().flat_map(|service| service.mounts.clone()).fold(command, Command::mount);
+    let command = service.filter_map(|service| service.stop_signal).fold(command, Command::stop_signal);
+    with_settings(command, machine, name)
+}
+
+fn program(machine: &Machine, name: &str, words: &Words) -> Command {
     let (program, arguments) = words.0.split_first().expect("a command has a program");
     let needs = machine.needs.get(program).cloned().unwrap_or_default();
-    let command = needs
-        .apply(process::command(program))
-        .args(arguments.iter().map(|word| values.fill(word)))
-        .envs(machine.env.iter().map(|(name, value)| (name, values.fill(value))));
+    needs.apply(process::command(program)).args(filled(name, arguments))
+}
+
+/// Puts the `name` of a machine into texts.
+fn filled<'a>(name: &str, texts: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    let values = Placeholders { machine: Some(name), ..Placeholders::default() };
+    texts.into_iter().map(|text| values.fill(text)).collect()
+}
+
+fn with_settings(command: Command, machine: &Machine, name: &str) -> Command {
+    let command = command.envs(machine.env.keys().zip(filled(name, machine.env.values())));
     let command = machine.user.iter().fold(command, Command::user);
     let command = machine.directory.iter().fold(command, Command::current_dir);
     let command = machine.files.iter().fold(command, |command, (simulated, real)| command.file(simulated, real));

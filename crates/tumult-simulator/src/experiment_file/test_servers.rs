@@ -10,12 +10,13 @@ use serde_json::{Map, Value, json};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 
-use super::definition::Definition;
+use super::definition::{Definition, Machine};
+use super::login::Login;
 use super::problem::Problem;
 use super::secrets::Secrets;
 use super::server_url::{ClientParts, ServerUrl};
 use super::servers::{Server, ServerKind};
-use super::{check, launch, load, real_files, system, unphased};
+use super::{check, images, launch, load, real_files, system, unphased};
 use crate::retries;
 
 /// The latency and the jitter between a test and its servers, roughly those of a container on the same machine.
@@ -79,6 +80,9 @@ impl TestServers {
         let mut definition: Definition = serde_path_to_error::deserialize(keys)
             .map_err(|error| invalid(Problem::at(error.path().to_string(), error.inner().to_string())))?;
         definition.outer_test = Some(tested);
+        definition.number_machines();
+        let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
+        images::complete(&mut definition, folder).map_err(invalid)?;
         for (server, for_clients) in definition.servers.iter_mut().zip(&url_parts) {
             server.port = NonZeroU16::new(local_port(server));
             if server.migrate.is_some() && for_clients.affects_migrations() {
@@ -87,13 +91,13 @@ impl TestServers {
             }
         }
         let variables = variables(&definition, &url_parts);
-        for machine in &mut definition.machines {
+        // The variables name the loopback, where an image has only its own ports.
+        for machine in definition.machines.iter_mut().filter(|machine| machine.image.is_none()) {
             machine.env = variables.clone().into_iter().chain(std::mem::take(&mut machine.env)).collect();
         }
         if let Some(name) = definition.machine_names().find(|name| ["test", "program"].contains(name)) {
             return Err(format!("{origin}: `{name}` is the name of the machine under test; rename the server"));
         }
-        let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
         Ok(Self::of(definition, origin, variables))
     }
@@ -152,14 +156,15 @@ impl TestServers {
     }
 }
 
-/// The presets among the machines of a test.
+/// The presets and the other databases among the machines of a test.
 #[derive(Clone, Copy)]
-pub(crate) struct Presets(&'static [Server]);
+pub(crate) struct Presets(&'static Definition);
 
 impl Presets {
-    /// Returns whether a machine belongs to a preset.
+    /// Returns whether a machine belongs to one of them.
     pub(crate) fn is_server(self, machine: &str) -> bool {
-        self.0.iter().flat_map(Server::machine_names).any(|name| name == machine)
+        self.0.servers.iter().flat_map(Server::machine_names).any(|name| name == machine)
+            || self.0.logins().any(|(_, login)| login.host == machine)
     }
 }
 
@@ -172,19 +177,33 @@ pub(super) fn serve_test(sim: &mut Sim, definition: &'static Definition) {
         if let Some(port) = machine.ready.as_ref().and_then(|ready| ready.port) {
             system::publish(sim, port, (sim.process_named(&machine.name.0[0]), port));
         }
+        if let Some(login) = &machine.login {
+            system::publish(sim, local_port_of(machine, login), (sim.process_named(&login.host), login.port));
+        }
     }
-    let presets = Presets(&definition.servers);
+    let presets = Presets(definition);
     sim.inspect_with(Box::new(move |sim, inspection, connections| {
         retries::inspect(sim, presets, inspection, &connections)
     }));
 }
 
-/// Returns the variables that lead to the presets, whose URLs may have these parts. The first one with a variable sets it.
+/// Returns the variables that lead to the databases and the presets, whose URLs may have these parts. The first one with a variable sets it.
 pub(super) fn variables(definition: &Definition, url_parts: &[ClientParts]) -> BTreeMap<String, String> {
     let of_server = |(n, server): (usize, &Server)| {
         server.login().variables(local_port(server), &url_parts.get(n).cloned().unwrap_or_default())
     };
-    definition.servers.iter().enumerate().rev().flat_map(of_server).map(|(name, value)| (name.into(), value)).collect()
+    let of_machine = |machine: &Machine| {
+        machine.login.as_ref().map(|login| login.variables(local_port_of(machine, login), &ClientParts::default()))
+    };
+    let of_machines = definition.machines.iter().rev().filter_map(of_machine).flatten();
+    let of_presets = definition.servers.iter().enumerate().rev().flat_map(of_server);
+    of_machines.chain(of_presets).map(|(name, value)| (name.into(), value)).collect()
+}
+
+/// Returns the port of the loopback at which a test finds the database of a machine.
+fn local_port_of(machine: &Machine, login: &Login) -> u16 {
+    let mut ports = machine.service.iter().flat_map(|service| &service.ports).filter(|port| port.target == login.port);
+    ports.find_map(|port| port.published).unwrap_or(login.port)
 }
 
 fn local_port(server: &Server) -> u16 {

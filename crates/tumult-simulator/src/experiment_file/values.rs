@@ -4,7 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::{Duration, UNIX_EPOCH};
 
-use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
+use serde::Deserialize;
+use serde::de::{self, Deserializer, SeqAccess, Visitor};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::problem::lookalike;
@@ -69,7 +70,7 @@ pub(super) fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String
 }
 
 /// A program and its arguments: a list, or a string that is split using shell rules. It is not run in a shell.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Command"))]
 pub(super) struct Words(#[cfg_attr(test, schemars(with = "TextOrList"))] pub(super) Vec<String>);
 
@@ -131,8 +132,10 @@ impl<'de> Deserialize<'de> for Names {
     }
 }
 
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(untagged, inline))]
-enum TextOrList {
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(untagged, expecting = "expected a string, or a list of strings")]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+pub(super) enum TextOrList {
     Text(String),
     List(Vec<String>),
 }

@@ -100,14 +100,18 @@ fn login(key: &str, request: &Request, definition: &Definition) -> Result<(), Pr
             );
         }
     };
-    let mut fitting: Vec<_> = definition.servers.iter().filter(|it| kinds.contains(&it.kind)).collect();
+    let mut fitting: Vec<_> = definition.logins().filter(|(_, login)| kinds.contains(&login.kind)).collect();
     if let Some(name) = &request.server {
-        is_among(name, fitting.iter().map(|it| &*it.name), what, &format!("{key}.server"))?;
-        fitting.retain(|it| it.name == *name);
+        is_among(name, fitting.iter().map(|(name, _)| *name), what, &format!("{key}.server"))?;
+        fitting.retain(|(other, _)| other == name);
     }
-    require(!fitting.is_empty(), key, format!("`servers` has no {what}; add one, or use `command`"))?;
+    require(
+        !fitting.is_empty(),
+        key,
+        format!("`servers` has no {what}; add one, give a machine a `server`, or use `command`"),
+    )?;
     require(fitting.len() == 1, key, "several servers match; name one with `server`")?;
-    request.login.get_or_init(|| fitting[0].login());
+    request.login.get_or_init(|| fitting.remove(0).1);
     Ok(())
 }
 
@@ -182,7 +186,7 @@ fn step(
     let values = Placeholders { machine: machines.first().map(String::as_str), number: Some(1), captures };
     let flaw = |(name, reason)| Problem::at(key_of(name), reason);
     if let Some((name, host)) = examine(request, values).map_err(flaw)? {
-        is_among(&host, definition.machine_names(), "machine", &key_of(name))?;
+        is_among(&host, definition.host_names(), "machine", &key_of(name))?;
     }
     Ok(())
 }

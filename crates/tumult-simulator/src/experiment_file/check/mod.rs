@@ -11,7 +11,6 @@ use tumult_sim::fault::{self, FaultKind, PlannedFault};
 use super::definition::{Definition, Estimate, Hypothesis, Machine, Measure, Search, When, keyed};
 use super::placeholders::{self, Number};
 use super::problem::Problem;
-use super::restart::Restart;
 use super::servers::Server;
 use super::test::Test;
 use super::{consistency, failure_mode, invariants};
@@ -34,7 +33,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
     require(
         definition.machine_names().next().is_some(),
         "machines",
-        "the experiment has no machines; add a machine or `servers`",
+        "the experiment has no machines; add a machine, `servers` or `compose`",
     )?;
     let count = definition.machine_names().count() + definition.clients().count();
     let reason = format!("there are {count} machines and clients: expected at most {PROCESSES_MAX}");
@@ -59,7 +58,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
     definition.random_faults.iter().try_for_each(|it| it.check(definition))?;
     consistency::check(definition)?;
     crash_states(definition)?;
-    keyed("machines", &definition.machines).try_for_each(|(key, it)| machine(&key, it))?;
+    definition.machines.iter().try_for_each(|it| machine(&it.key, it))?;
     definition.clients().try_for_each(|(key, it)| client(&key, it, definition))?;
     keyed("faults", &definition.faults).try_for_each(|(key, line)| fault(&key, line, definition))?;
     keyed("hypotheses", &definition.hypotheses).try_for_each(|(key, it)| hypothesis(&key, it, definition))?;
@@ -140,8 +139,8 @@ fn estimate(estimate: &Estimate) -> Result<(), Problem> {
 
 /// Checks that the names of all processes are host names, and differ.
 fn names(definition: &Definition) -> Result<(), Problem> {
-    let machines = keyed("machines", &definition.machines)
-        .flat_map(|(key, machine)| machine.name.0.iter().map(move |name| (key.clone(), name)));
+    let machines =
+        definition.machines.iter().flat_map(|machine| machine.name.0.iter().map(|name| (machine.key.clone(), name)));
     let servers = keyed("servers", &definition.servers)
         .flat_map(|(key, server)| server.machine_names().iter().map(move |name| (key.clone(), name)));
     let mut seen = vec![];
@@ -163,9 +162,17 @@ fn names(definition: &Definition) -> Result<(), Problem> {
 }
 
 fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
+    if machine.image.is_some() {
+        let reason = "an image has no prepared disk; let its entry point do that work, or use `one_off`";
+        require(machine.prepare.is_empty(), format!("{key}.prepare"), reason)?;
+    } else {
+        require(!machine.command.0.is_empty(), key, "the key `command` is missing; add it, or an `image`")?;
+        let reason = "only an image has an entry point; add `image`, or put these words into `command`";
+        require(machine.entrypoint.is_none(), format!("{key}.entrypoint"), reason)?;
+    }
     machine.directory.iter().try_for_each(|path| is_simulated_path(format!("{key}.directory"), path))?;
     files(key, &machine.files)?;
-    let restarts = machine.restart != Restart::No;
+    let restarts = machine.restarts();
     require(
         !(restarts && machine.one_off),
         format!("{key}.restart"),
@@ -191,7 +198,10 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
     let upgrade = machine.upgrade.iter().map(|words| ("upgrade", words));
     let texts =
         commands.chain(probe).chain(upgrade).flat_map(|(name, words)| words.0.iter().map(move |word| (name, word)));
-    are_spelt_right(key, texts.chain(machine.env.values().map(|value| ("env", value))), Number::Unneeded)?;
+    // Braces in a Compose file belong to its programs.
+    if machine.service.is_none() {
+        are_spelt_right(key, texts.chain(machine.env.values().map(|value| ("env", value))), Number::Unneeded)?;
+    }
     variables(key, &machine.env)
 }
 

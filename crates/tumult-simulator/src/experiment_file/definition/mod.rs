@@ -1,6 +1,7 @@
 //! The keys of an experiment file. The comments become the descriptions of the published schema.
 
 mod clients;
+mod machines;
 
 use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroU64};
@@ -12,18 +13,19 @@ use tumult_sim::fault::FaultKind;
 use tumult_sim::journal::Outcome;
 
 use super::check::parse_fault;
+use super::compose::Compose;
 use super::consistency::Consistency;
-use super::failure_mode::{FailureMode, Guard};
+use super::failure_mode::FailureMode;
 use super::invariants::DataInvariant;
+use super::login::Login;
 use super::random_faults::RandomFaults;
-use super::restart::{Restart, RestartLimit};
 use super::servers::Server;
 use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
 use super::test::{self, Test};
-use super::values::{Date, Named, Names, Span, Words};
-use crate::programs::Needs;
+use super::values::{Date, Named, Names, Span};
 pub(super) use clients::{Client, Request};
+pub(super) use machines::{Machine, Ready};
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -63,6 +65,9 @@ pub(super) struct Definition {
     /// Server presets in the system under test. They start before the machines.
     #[serde(default)]
     pub(super) servers: Vec<Server>,
+    /// A Compose file, whose services become machines. An entry of `machines` or `servers` with the name of a service
+    /// overrides it.
+    pub(super) compose: Option<Compose>,
     /// The machines of the system under test.
     #[serde(default)]
     pub(super) machines: Vec<Machine>,
@@ -127,9 +132,29 @@ impl Definition {
         keyed("workload", &self.workload).chain(keyed("probes", &self.probes))
     }
 
+    /// Gives each entry of `machines` its key, before services are added among them.
+    pub(super) fn number_machines(&mut self) {
+        keyed("machines", &mut self.machines).for_each(|(key, machine)| machine.key = key);
+    }
+
     pub(super) fn machine_names(&self) -> impl Iterator<Item = &str> {
         let of_servers = self.servers.iter().flat_map(Server::machine_names);
         of_servers.chain(self.machines.iter().flat_map(|machine| &machine.name.0)).map(String::as_str)
+    }
+
+    /// Returns the names by which a client can reach a machine.
+    pub(super) fn host_names(&self) -> impl Iterator<Item = &str> {
+        let services = || self.machines.iter().filter_map(|machine| machine.service.as_ref());
+        let local = services().any(|service| service.ports.iter().any(|port| port.published.is_some()));
+        let aliases = services().flat_map(|service| &service.aliases).map(String::as_str);
+        self.machine_names().chain(aliases).chain(["localhost", "127.0.0.1"].into_iter().filter(move |_| local))
+    }
+
+    /// Returns the name of each preset, and of each machine that is a database, with the way into it.
+    pub(super) fn logins(&self) -> impl Iterator<Item = (&str, Login)> {
+        let of_machines = self.machines.iter().filter_map(|machine| machine.login.as_ref());
+        let of_presets = self.servers.iter().map(|server| (&*server.name, server.login()));
+        of_presets.chain(of_machines.map(|login| (&*login.host, login.clone())))
     }
 
     /// Returns the names that faults and links can use.
@@ -267,67 +292,6 @@ pub(super) struct Estimate {
     pub(super) confidence: Option<f64>,
     /// The reason for the prediction.
     pub(super) rationale: Option<String>,
-}
-
-/// One or more identical machines that run a command. `{machine}` in commands and `env` expands to the machine's name.
-#[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `name` and `command`")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Machine {
-    /// The host name of each machine.
-    pub(super) name: Names,
-    /// The command. The program is a name in the real `PATH`, or a path relative to this file.
-    pub(super) command: Words,
-    /// The new release's command, which the `upgrade` fault switches to.
-    pub(super) upgrade: Option<Words>,
-    #[serde(skip)]
-    pub(super) needs: BTreeMap<String, Needs>,
-    pub(super) guard: Option<Guard>,
-    /// Environment variables.
-    #[serde(default)]
-    pub(super) env: BTreeMap<String, String>,
-    /// The working directory, which is created on the simulated disk. Default: `/`.
-    pub(super) directory: Option<String>,
-    /// The user: `root`, `daemon`, `www-data`, `nobody`, or a number in quotes. Default: `user`, whose ID is 1000.
-    pub(super) user: Option<String>,
-    /// Maps paths on the simulated disk to the real files or directories to copy there.
-    #[serde(default)]
-    pub(super) files: BTreeMap<String, String>,
-    /// Real files and directories that the command can read at their original paths.
-    #[serde(default)]
-    pub(super) read_only: Vec<String>,
-    /// The machine's disk model. Default: the experiment's `disk`.
-    pub(super) disk: Option<Disk>,
-    /// The time that each clock read takes, for a program that measures its own speed.
-    pub(super) clock_read: Option<Span>,
-    /// Commands that prepare the disk, in this order, with the same `env`, `directory` and files. The disk is cached.
-    #[serde(default)]
-    pub(super) prepare: Vec<Words>,
-    /// The conditions under which the machine is ready. Later machines, the clients and the phases wait for them.
-    pub(super) ready: Option<Ready>,
-    /// Whether the command runs to completion before later entries start, as a migration does.
-    #[serde(default)]
-    pub(super) one_off: bool,
-    #[serde(default)]
-    pub(super) restart: Restart,
-    /// The delay before an automatic restart. Default: 1 s.
-    pub(super) restart_delay: Option<Span>,
-    pub(super) restart_limit: Option<RestartLimit>,
-}
-
-/// The conditions under which a machine is ready. Each must have held at least once.
-#[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `port`, `output` or `command`")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Ready {
-    /// A TCP port on which the machine listens.
-    pub(super) port: Option<u16>,
-    /// Text that must appear in a line of the command's output.
-    pub(super) output: Option<String>,
-    /// A command that runs on the machine every 100 ms, until it exits with 0.
-    pub(super) command: Option<Words>,
-    /// The run fails if the machine is not ready within this time. Default: 60 s.
-    pub(super) within: Option<Span>,
 }
 
 /// A claim about the replies that a client receives.

@@ -60,7 +60,7 @@ hypotheses[1]{title,of,min}:
 const BOTH: [(&str, &str); 2] = [("x.toml", TOML), ("x.toon", TOON)];
 
 fn read(name: &str, bytes: impl AsRef<[u8]>) -> Result<Definition, String> {
-    super::read(name, bytes.as_ref(), |_| Ok(()))
+    super::read_in(Path::new("."), name, bytes.as_ref())
 }
 
 fn in_repository(path: &str) -> std::path::PathBuf {

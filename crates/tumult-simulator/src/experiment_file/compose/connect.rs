@@ -1,0 +1,55 @@
+//! Declares what lies between services: their order, their aliases and their published ports. Also names their ignored keys.
+
+use std::collections::BTreeMap;
+
+use tumult_base::judge::Obligation;
+use tumult_kernel::trace::Hint;
+use tumult_scenario::sim::SimInternals as _;
+use tumult_sim::{Process, Sim, Time};
+
+use super::Service;
+use crate::experiment_file::definition::{Definition, Machine};
+use crate::experiment_file::system::publish;
+
+/// Completes the declarations of the services, whose machines exist.
+pub(in crate::experiment_file) fn connect(sim: &mut Sim, definition: &Definition) {
+    let processes = |machine: &Machine| machine.name.0.iter().map(|name| sim.process_named(name)).collect();
+    let services: Vec<(&Machine, &Service, Vec<Process>)> =
+        definition.machines.iter().filter_map(|it| Some((it, it.service.as_ref()?, processes(it)))).collect();
+    // Like a preset, a database starts first. Many services need it without saying so, and rely on their restarts.
+    let is_first = |machine: &Machine, service: &Service| machine.login.is_some() && service.after.is_empty();
+    let mut aliases: BTreeMap<&str, Vec<Process>> = BTreeMap::new();
+    for (machine, service, own) in &services {
+        let awaited = services.iter().filter(|(other, its, _)| {
+            service.after.contains(&its.name) || is_first(other, its) && machine.login.is_none()
+        });
+        for process in own {
+            sim.start_after(*process, awaited.clone().flat_map(|(.., processes)| processes.clone()));
+        }
+        for alias in &service.aliases {
+            let all = aliases.entry(alias).or_default();
+            all.extend(own.iter().filter(|process| !all.contains(process)).collect::<Vec<_>>());
+        }
+        for port in &service.ports {
+            port.published.inspect(|published| publish(sim, *published, (own[0], port.target)));
+        }
+        name_ignored_keys(sim, service, own[0]);
+    }
+    for (alias, processes) in aliases {
+        sim.alias(alias, processes);
+    }
+}
+
+/// A pass gets a warning, and the report of a failure a hint.
+fn name_ignored_keys(sim: &Sim, service: &Service, process: Process) {
+    for (key, instead) in &service.ignored {
+        let name = format!("{}.{key}", service.name);
+        let why = || format!("the key `{name}` of the Compose file is not simulated: {instead}");
+        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::ComposeKey, &name, &why));
+        let hint = Hint::Missing {
+            what: format!("the full effect of its key `{key}`, which may not matter here"),
+            fix: instead.clone(),
+        };
+        sim.inner().world.borrow_mut().core.trace.hint(Time::ZERO, process, hint);
+    }
+}

@@ -1,0 +1,162 @@
+//! The key `compose`: the services of a Compose file as machines.
+//!
+//! Compose itself resolves the file (`project`). `services` and `storage` translate the keys of a service, and `keys` judges
+//! the others. `connect` declares what lies between services.
+//!
+//! *Must never* ignore a key silently if a container would notice it.
+
+mod connect;
+mod keys;
+mod project;
+mod services;
+mod storage;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use tumult_images::{HealthCheck, Mount};
+
+use super::check::{is_among, require};
+use super::definition::{Definition, Machine};
+use super::problem::Problem;
+use super::values::{Names, TextOrList};
+pub(super) use connect::connect;
+use project::Project;
+
+const KEY: &str = "compose";
+
+/// The path of a Compose file, or a table.
+#[derive(Debug, PartialEq)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "PathOrTable"))]
+pub(super) struct Compose(Table);
+
+#[cfg(test)]
+#[derive(schemars::JsonSchema)]
+#[schemars(untagged, inline)]
+#[expect(dead_code, reason = "it only describes the schema")]
+enum PathOrTable {
+    Path(String),
+    Table(Table),
+}
+
+/// Compose files, and the choice of their services.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Compose"))]
+struct Table {
+    /// The Compose file, relative to this file, or a list in which later files override earlier ones.
+    file: TextOrList,
+    /// The profiles to enable.
+    #[serde(default)]
+    profiles: Names,
+    /// The services to leave out.
+    #[serde(default)]
+    without: Names,
+}
+
+impl<'de> Deserialize<'de> for Compose {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Either;
+        impl<'de> Visitor<'de> for Either {
+            type Value = Table;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("the path of a Compose file, or a table with `file`")
+            }
+
+            fn visit_str<E: de::Error>(self, path: &str) -> Result<Table, E> {
+                Ok(Table { file: TextOrList::Text(path.into()), profiles: Names::default(), without: Names::default() })
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, keys: A) -> Result<Table, A::Error> {
+                Table::deserialize(MapAccessDeserializer::new(keys))
+            }
+        }
+        deserializer.deserialize_any(Either).map(Self)
+    }
+}
+
+/// The settings of a service for which a machine has no key.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Service {
+    /// Its name in the Compose file.
+    name: String,
+    /// The services that must be ready before it starts.
+    after: Vec<String>,
+    /// Its host names besides those of its machines.
+    pub(super) aliases: Vec<String>,
+    pub(super) ports: Vec<Port>,
+    pub(super) mounts: Vec<Mount>,
+    pub(super) stop_signal: Option<u32>,
+    pub(super) health: HealthCheck,
+    /// The keys without an effect, each with what happens instead.
+    ignored: Vec<(String, String)>,
+}
+
+/// A TCP port of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Port {
+    pub(super) target: u16,
+    /// The port of the loopback that leads to it, unless Docker would choose one.
+    pub(super) published: Option<u16>,
+}
+
+/// Puts the services before the other machines. The paths of the Compose files begin in `folder`.
+pub(super) fn add_services(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+    let Some(Compose(table)) = &definition.compose else { return Ok(()) };
+    let project = Project::resolve(&table.file, &table.profiles.0, folder).map_err(|why| Problem::at(KEY, why))?;
+    add_project(definition, project)
+}
+
+fn add_project(definition: &mut Definition, mut project: Project) -> Result<(), Problem> {
+    require(!project.services.is_empty(), KEY, "the file has no active service; enable one with `profiles`")?;
+    for name in definition.compose.iter().flat_map(|Compose(table)| &table.without.0) {
+        is_among(name, project.services.keys().map(String::as_str), "active service", "compose.without")?;
+        project.services.remove(name);
+    }
+    project.services.retain(|_, service| service.replicas() > 0);
+    project.services.retain(|name, _| definition.servers.iter().all(|preset| !preset.name.eq_ignore_ascii_case(name)));
+    let mut machines = vec![];
+    for name in project.services.keys() {
+        let overrides = |entry: &Machine| entry.name.0.iter().any(|other| other.eq_ignore_ascii_case(name));
+        let entry = definition.machines.iter().position(overrides).map(|index| definition.machines.remove(index));
+        machines.push(services::machine(&project, name, entry)?);
+    }
+    for entry in definition.machines.iter().filter(|entry| entry.command.0.is_empty() && entry.image.is_none()) {
+        is_among(
+            &entry.name.0[0],
+            project.services.keys().map(String::as_str),
+            "service",
+            &format!("{}.name", entry.key),
+        )?;
+    }
+    check_ports(&machines)?;
+    storage::check_sharing(&project, &mut machines)?;
+    definition.machines.splice(..0, machines);
+    Ok(())
+}
+
+/// Docker can publish a port at several addresses of the host, but the simulation has only one.
+fn check_ports(machines: &[Machine]) -> Result<(), Problem> {
+    let mut owners = BTreeMap::new();
+    for service in machines.iter().filter_map(|machine| machine.service.as_ref()) {
+        for port in service.ports.iter().filter_map(|port| port.published) {
+            if let Some(other) = owners.insert(port, &service.name).filter(|other| **other != service.name) {
+                return Err(refusal(&service.name, "ports", &format!("`{other}` publishes port {port} too")));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the error for a key of a service that no machine can honour.
+fn refusal(service: &str, key: &str, why: &str) -> Problem {
+    let fix = "leave the service out with `without`, or reset the key in a second Compose file";
+    Problem::at(format!("{KEY}.{service}.{key}"), format!("{why}; {fix}"))
+}

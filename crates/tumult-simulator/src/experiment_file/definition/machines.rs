@@ -1,0 +1,99 @@
+//! The keys of an entry of `machines`.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::Disk;
+use crate::experiment_file::compose::Service;
+use crate::experiment_file::failure_mode::Guard;
+use crate::experiment_file::login::Login;
+use crate::experiment_file::restart::{Restart, RestartLimit};
+use crate::experiment_file::values::{Names, Span, Words};
+use crate::programs::Needs;
+
+/// One or more identical machines that run a command. `{machine}` in commands and `env` expands to the machine's name.
+#[derive(Debug, Default, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `name` and `command`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Machine {
+    /// The host name of each machine.
+    pub(crate) name: Names,
+    /// Its key in errors, such as `machines[0]` or `compose.db`.
+    #[serde(skip)]
+    pub(crate) key: String,
+    /// The command. The program is a name in the real `PATH`, or a path relative to this file. With `image`, the command
+    /// replaces the image's `CMD`.
+    #[serde(default)]
+    pub(crate) command: Words,
+    /// A container image: an archive of `docker save` or an OCI layout, relative to this file, or a name.
+    pub(crate) image: Option<String>,
+    /// Replaces the entry point of the image.
+    pub(crate) entrypoint: Option<Words>,
+    /// The URL of the Postgres, Mariadb or Redis server that the machine runs. Default: the one that its image runs.
+    pub(crate) server: Option<String>,
+    #[serde(skip)]
+    pub(crate) login: Option<Login>,
+    /// The ports on one of which it must listen to be ready, besides the conditions of `ready`.
+    #[serde(skip)]
+    pub(crate) awaited_ports: Vec<u16>,
+    /// The other settings of a Compose service.
+    #[serde(skip)]
+    pub(crate) service: Option<Service>,
+    /// The new release's command, which the `upgrade` fault switches to.
+    pub(crate) upgrade: Option<Words>,
+    #[serde(skip)]
+    pub(crate) needs: BTreeMap<String, Needs>,
+    pub(crate) guard: Option<Guard>,
+    /// Environment variables.
+    #[serde(default)]
+    pub(crate) env: BTreeMap<String, String>,
+    /// The working directory, which is created on the simulated disk. Default: `/`.
+    pub(crate) directory: Option<String>,
+    /// The user: `root`, `daemon`, `www-data`, `nobody`, or a number in quotes. Default: `user`, whose ID is 1000. With
+    /// `image`, a user of that image.
+    pub(crate) user: Option<String>,
+    /// Maps paths on the simulated disk to the real files or directories to copy there.
+    #[serde(default)]
+    pub(crate) files: BTreeMap<String, String>,
+    /// Real files and directories that the command can read at their original paths.
+    #[serde(default)]
+    pub(crate) read_only: Vec<String>,
+    /// The machine's disk model. Default: the experiment's `disk`.
+    pub(crate) disk: Option<Disk>,
+    /// The time that each clock read takes, for a program that measures its own speed.
+    pub(crate) clock_read: Option<Span>,
+    /// Commands that prepare the disk, in this order, with the same `env`, `directory` and files. The disk is cached.
+    #[serde(default)]
+    pub(crate) prepare: Vec<Words>,
+    /// The conditions under which the machine is ready. Later machines, the clients and the phases wait for them.
+    pub(crate) ready: Option<Ready>,
+    /// Whether the command runs to completion before later entries start, as a migration does.
+    #[serde(default)]
+    pub(crate) one_off: bool,
+    pub(crate) restart: Option<Restart>,
+    /// The delay before an automatic restart. Default: 1 s.
+    pub(crate) restart_delay: Option<Span>,
+    pub(crate) restart_limit: Option<RestartLimit>,
+}
+
+/// The conditions under which a machine is ready. Each must have held at least once.
+#[derive(Debug, Default, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `port`, `output` or `command`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Ready {
+    /// A TCP port on which the machine listens.
+    pub(crate) port: Option<u16>,
+    /// Text that must appear in a line of the command's output.
+    pub(crate) output: Option<String>,
+    /// A command that runs on the machine every 100 ms, until it exits with 0.
+    pub(crate) command: Option<Words>,
+    /// The run fails if the machine is not ready within this time. Default: 60 s.
+    pub(crate) within: Option<Span>,
+}
+
+impl Machine {
+    pub(crate) fn restarts(&self) -> bool {
+        self.restart.is_some_and(|restart| restart != Restart::No)
+    }
+}

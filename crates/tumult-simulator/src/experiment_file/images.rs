@@ -1,0 +1,81 @@
+//! Completes the machines that have images: their references, their databases, and the conditions of their readiness.
+
+use std::path::Path;
+use std::time::Duration;
+
+use tumult_images::{HealthCheck, Image, absolute_reference, signal_number};
+use tumult_scenario::process::open_image;
+
+use super::check::require;
+use super::databases;
+use super::definition::{Definition, Machine, Ready};
+use super::problem::Problem;
+use super::servers::ServerKind;
+use super::values::{Span, Words};
+
+/// Docker's defaults for a health check.
+const INTERVAL: Duration = Duration::from_secs(30);
+const RETRIES: u32 = 3;
+/// The range of the time that a machine with a health check has to become ready.
+const WITHIN_MIN: Duration = Duration::from_secs(60);
+const WITHIN_MAX: Duration = Duration::from_secs(3600);
+
+/// Opens the images, whose relative paths begin in `folder`.
+pub(super) fn complete(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+    for machine in &mut definition.machines {
+        machine.image = machine.image.as_ref().map(|reference| absolute_reference(reference, folder));
+        let image = machine.image.as_deref().map(open_image).transpose();
+        let image = image.map_err(|why| Problem::at(format!("{}.image", machine.key), why))?;
+        image.iter().try_for_each(|image| check(machine, image))?;
+        machine.login = databases::login_of(machine, image.as_deref())?;
+        if machine.ready.is_none() && !machine.one_off {
+            set_readiness(machine, image.as_deref());
+        }
+    }
+    Ok(())
+}
+
+/// Finds the mistakes that would otherwise end each run.
+fn check(machine: &Machine, image: &Image) -> Result<(), Problem> {
+    let (config, key) = (&image.config, &machine.key);
+    let at = |name: &'static str| move |why| Problem::at(format!("{key}.{name}"), why);
+    image.account(machine.user.as_ref().unwrap_or(&config.user)).map_err(at("user"))?;
+    Some(&*config.stop_signal).filter(|name| !name.is_empty()).map(signal_number).transpose().map_err(at("image"))?;
+    let own = machine.entrypoint.as_ref().map(|words| &*words.0);
+    let words = config.command(own, &machine.command.0);
+    require(!words.is_empty(), key, "the image has no command; add `command`")
+}
+
+/// Makes other machines wait for the health check of a machine, or else for one of its published ports. A database must also
+/// listen: its entry point starts a server without a port first, which passes most health checks.
+fn set_readiness(machine: &mut Machine, image: Option<&Image>) {
+    let declared = machine.service.as_ref().map(|service| service.health.clone()).unwrap_or_default();
+    machine.ready =
+        image.and_then(|image| probe(declared.or(&image.config.healthcheck)).or_else(|| default_probe(machine, image)));
+    machine.awaited_ports = match (&machine.login, &machine.service) {
+        (Some(login), _) => vec![login.port],
+        (None, Some(service)) if machine.ready.is_none() => service.ports.iter().map(|port| port.target).collect(),
+        (None, _) => vec![],
+    };
+}
+
+/// `PostgreSQL` listens before it accepts sessions.
+fn default_probe(machine: &Machine, image: &Image) -> Option<Ready> {
+    let login = machine.login.as_ref().filter(|login| login.kind == ServerKind::Postgres)?;
+    let options = [("host", "127.0.0.1"), ("port", &login.port.to_string()), ("username", &login.user)];
+    let options = options.map(|(name, value)| format!("--{name}={value}"));
+    let words = [image.find_program("pg_isready")?].into_iter().chain(options).collect();
+    Some(Ready { command: Some(Words(words)), ..Ready::default() })
+}
+
+fn probe(HealthCheck { test, interval, start_period, retries }: HealthCheck) -> Option<Ready> {
+    let words = match test.split_first()? {
+        (kind, words @ [_, ..]) if kind == "CMD" => words.to_vec(),
+        (kind, script) if kind == "CMD-SHELL" => vec!["/bin/sh".into(), "-c".into(), script.join(" ")],
+        _ => return None,
+    };
+    let interval = if interval == 0 { INTERVAL } else { Duration::from_nanos(interval) };
+    let attempts = interval.saturating_mul(if retries == 0 { RETRIES } else { retries });
+    let within = attempts.saturating_add(Duration::from_nanos(start_period)).clamp(WITHIN_MIN, WITHIN_MAX);
+    Some(Ready { command: Some(Words(words)), within: Some(Span(within)), ..Ready::default() })
+}
