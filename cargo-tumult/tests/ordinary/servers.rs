@@ -56,18 +56,6 @@ fn race_through_a_server_is_replayed_and_pinned() {
 }
 
 #[test]
-fn program_that_looks_for_docker_is_told_about_images_and_not_run_natively() {
-    let user = User::new("servers docker");
-    let exec = |script: &str| user.run(&format!("cargo tumult exec --seeds 1 --strict -- sh -c '{script}'"));
-    exec("touch ran; test -S engine/docker.sock").has(1, &["MISSING Docker", "Compose file", "--deployment"]);
-    user.run("test -e ran").has(1, &[]);
-    exec("test -S engine/docker.sock || true").has(1, &["has not found Docker, so it may skip its work"]);
-    // The word alone is no such search.
-    exec("touch ran; echo docker; test -S engine/other.sock").has(1, &["NATIVE"]);
-    user.run("test -e ran").has(0, &[]);
-}
-
-#[test]
 fn absent_server_is_named() {
     let user = User::new("servers absent");
     test(&user, "--seeds 1 counts_first").has(1, &["MISSING a server at port 6379 of localhost: `--server redis`"]);

@@ -119,3 +119,23 @@ fn commands_in_one_folder_list_only_their_own_results() {
     let ran = user.run(r#"touch -d tomorrow "$TUMULT_OUT"/*/second/*.json; cargo tumult run "$OWN/first.toml""#);
     assert!(!ran.has(0, &["1 experiment: all passed", "covered: first: 1 run; "]).text.contains("second"));
 }
+
+#[test]
+fn test_that_looks_for_docker_is_told_about_images_and_not_run_natively() {
+    let source = r#"
+        fn find(socket: &str) -> bool {
+            std::fs::write("ran", "").unwrap();
+            std::path::Path::new(socket).exists()
+        }
+        #[test] fn needs() { assert!(find("engine/docker.sock")) }
+        #[test] fn skips() { find("engine/docker.sock"); }
+        #[test] fn mentions() { assert!(find("engine/other.sock"), "no Docker") }"#;
+    let user = User::new("docker");
+    let run = |name: &str| {
+        let test = format!("cargo tumult test --lib --seeds 1 {name}");
+        run_in(&user, "edition = '2024'", source, &format!("rm -f ran; {test}; test -e ran"))
+    };
+    run("needs").has(1, &["MISSING Docker", "Compose file", "--deployment", "1 always failing"]);
+    run("skips").has(1, &["has not found Docker, so it may skip its work", "1 passed"]);
+    run("mentions").has(0, &["NATIVE"]);
+}
