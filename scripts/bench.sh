@@ -92,4 +92,4 @@ compare 'plain / recorded' pingpong recorded '<= 2'
 compare 'an event of 16 / of 500 in mesh' mesh16 mesh500 '<= 1.5'
 compare 'two jobs / one' seeds2 seeds '>= 1.8'
 "$memory"
-if command -v valgrind >/dev/null; then BUDGET=$native scripts/instructions.sh; fi
+if command -v valgrind >/dev/null; then BUDGET=$native scripts/benchmarks/instructions.sh; fi

@@ -1,4 +1,4 @@
-"""Reproduces a bug outside the simulation. `scripts/queues --loopback` runs this program beside a real server.
+"""Reproduces a bug outside the simulation. `scripts/gallery/queues --loopback` runs this program beside a real server.
 
 Usage: loopback.py BUG
 

@@ -1,4 +1,4 @@
-//! Published bugs of real servers. The tests use the servers in `PATH`, where `scripts/gallery` puts each version.
+//! Published bugs of real servers. The tests use the servers in `PATH`, where `scripts/gallery/bugs` puts each version.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod etcd_cluster;

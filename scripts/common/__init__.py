@@ -1,6 +1,6 @@
 """The jobs that several scripts share, with one module for each job. `shell.sh` has those of the shell scripts.
 
-Programs are installed by conda.sh, debian.sh, python.sh and servers.sh in the folder above.
+Each folder with Python scripts has a link to this package. The scripts in `scripts/setup` install programs.
 """
 
 import ctypes

@@ -1,4 +1,4 @@
-"""Installs servers with scripts/servers.sh. A `server` is an argument of that script, such as `postgres=12.3`."""
+"""Installs servers with scripts/setup/servers.sh. A `server` is an argument of that script, such as `postgres=12.3`."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ PROGRAMS = {"redis": "redis-server", "nats": "nats-server"}
 
 def install(server: str, **variables: str) -> dict[str, str]:
     """Returns an environment in whose PATH the server comes first. Only the script gets the `variables`."""
-    run = subprocess.run([ROOT / "scripts/servers.sh", server], env=os.environ | variables, stdout=subprocess.PIPE, text=True)
+    run = subprocess.run([ROOT / "scripts/setup/servers.sh", server], env=os.environ | variables, stdout=subprocess.PIPE, text=True)
     if run.returncode != 0:
         raise Broken(f"failed to install {server}")
     return os.environ | {"PATH": f"{run.stdout.strip()}:{os.environ['PATH']}"}

@@ -100,7 +100,7 @@ fn isolated_run_writes_its_coverage() {
     std::fs::remove_file(file).expect("the process of the run writes its counters");
 }
 
-/// Runs only in simulated processes. `scripts/coverage.sh` checks that it appears in a coverage report.
+/// Runs only in simulated processes. `scripts/checks/coverage.sh` checks that it appears in a coverage report.
 fn simulated() -> u32 {
     std::thread::sleep(Duration::from_millis(3));
     7

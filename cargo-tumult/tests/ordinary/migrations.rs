@@ -1,4 +1,4 @@
-//! The schema and the locale of a real `PostgreSQL`, which must be in `PATH`: `scripts/servers.sh postgres`.
+//! The schema and the locale of a real `PostgreSQL`, which must be in `PATH`: `scripts/setup/servers.sh postgres`.
 
 use std::fs;
 

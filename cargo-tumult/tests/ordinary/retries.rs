@@ -1,6 +1,6 @@
 //! The verdict on a retried write depends only on its effect, however a real driver words and sends it.
 //!
-//! The servers and the drivers must be in `PATH`: `scripts/servers.sh redis postgres mariadb drivers`.
+//! The servers and the drivers must be in `PATH`: `scripts/setup/servers.sh redis postgres mariadb drivers`.
 
 use std::fs;
 
@@ -157,7 +157,7 @@ fn draw(seed: u64, server: &str, is_idempotent: bool) -> Value {
 #[test]
 fn drawn_retry_is_a_duplicate_unless_its_write_is_idempotent() {
     let lookup = User::new("retries").run("command -v python-with-drivers");
-    assert_eq!(lookup.code, 0, "the drivers are missing: add the output of `scripts/servers.sh drivers` to PATH");
+    assert_eq!(lookup.code, 0, "the drivers are missing: add the output of `scripts/setup/servers.sh drivers` to PATH");
     let mut wrong = vec![];
     for seed in 0..std::env::var("TUMULT_TEST_CASES").map_or(4, |cases| cases.parse().unwrap()) {
         let (server, is_idempotent) = (["redis", "postgres", "mariadb"][seed as usize % 3], seed % 2 == 1);

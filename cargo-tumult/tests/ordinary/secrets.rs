@@ -1,4 +1,4 @@
-//! Passwords and tokens reach no artifact. Redis must be in `PATH`: `scripts/servers.sh redis`.
+//! Passwords and tokens reach no artifact. Redis must be in `PATH`: `scripts/setup/servers.sh redis`.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Tests and programs with real servers, which must be in `PATH`: `scripts/servers.sh redis postgres`.
+//! Tests and programs with real servers, which must be in `PATH`: `scripts/setup/servers.sh redis postgres`.
 
 use crate::starts::hashes;
 use crate::{Ran, User};

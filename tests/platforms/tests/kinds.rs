@@ -1,4 +1,4 @@
-//! One test of each kind, as a user's crate has them. It compiles on every platform, and `scripts/skips.sh` checks which of
+//! One test of each kind, as a user's crate has them. It compiles on every platform, and `scripts/platforms/skips.sh` checks which of
 //! them are skipped. The name of each module says what its tests need.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Correct programs with many threads. `scripts/stress` runs them beside busy processes, where the host's scheduler
+//! Correct programs with many threads. `scripts/checks/stress` runs them beside busy processes, where the host's scheduler
 //! interrupts each run at other instructions: no run may fail, and each seed must keep its trace hash.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -25,7 +25,7 @@ struct Collector {
 
 impl Collector {
     fn start(to: &Receiver, more: &[&str]) -> Self {
-        let program = std::env::var_os(COLLECTOR).expect("scripts/collector.sh names the collector");
+        let program = std::env::var_os(COLLECTOR).expect("scripts/checks/collector.sh names the collector");
         let (grpc, http) = (free_port(), free_port());
         let at = |port: u16| format!("127.0.0.1:{port}");
         let child = Command::new(program)
@@ -105,7 +105,7 @@ fn both_ways(protocol: &str, more: &[&str]) -> [BTreeSet<String>; 2] {
 }
 
 #[test]
-#[ignore = "requires a collector: scripts/collector.sh installs one and runs this test"]
+#[ignore = "requires a collector: scripts/checks/collector.sh installs one and runs this test"]
 fn collector_forwards_all_spans_and_points() {
     for protocol in ["grpc", "http"] {
         let [passed_on, sent] = both_ways(protocol, &[]);
@@ -118,7 +118,7 @@ fn collector_forwards_all_spans_and_points() {
 
 /// Proves that the test above can fail: the collector cannot forward metrics to a closed port, so less data arrives.
 #[test]
-#[ignore = "requires a collector: scripts/collector.sh installs one and runs this test"]
+#[ignore = "requires a collector: scripts/checks/collector.sh installs one and runs this test"]
 fn metrics_lost_in_a_collector_are_detected() {
     let closed = Closed::new();
     let nowhere = ["--otlp-exporter-metrics-endpoint", &closed.endpoint()];

@@ -28,7 +28,7 @@ fn ask(folder: &Folder, sql: &str) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "requires Python with the module duckdb: scripts/duckdb.sh installs it and runs this test"]
+#[ignore = "requires Python with the module duckdb: scripts/checks/duckdb.sh installs it and runs this test"]
 fn duckdb_returns_the_same_rows() {
     let folder = Folder::full("duckdb");
     for name in NAMES {

@@ -1,4 +1,4 @@
-//! Tests of the S3 server with a minimal HTTP client. `scripts/s3` runs those with real clients and with another server.
+//! Tests of the S3 server with a minimal HTTP client. `scripts/software/s3` runs those with real clients and with another server.
 
 mod declaration;
 mod faults;

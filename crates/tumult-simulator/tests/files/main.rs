@@ -1,4 +1,4 @@
-//! Runs experiment files against real servers, which must be in `PATH`: `scripts/servers.sh redis nginx postgres mariadb etcd nats`.
+//! Runs experiment files against real servers, which must be in `PATH`: `scripts/setup/servers.sh redis nginx postgres mariadb etcd nats`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 

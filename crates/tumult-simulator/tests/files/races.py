@@ -59,7 +59,7 @@ def deposit(db: Database, _: str) -> None:
 
 
 def count(db: Database, table: str) -> None:
-    """Serves scripts/suite-costs, which has one table for each endpoint."""
+    """Serves scripts/benchmarks/suite-costs, which has one table for each endpoint."""
     (number,) = db(f"SELECT n FROM {table} FOR UPDATE")
     db(f"UPDATE {table} SET n = {int(number) + 1}")
 

@@ -26,7 +26,7 @@ struct Minio {
 
 impl Minio {
     async fn start(name: &str) -> Self {
-        let program = std::env::var_os("MINIO").expect("MINIO does not name the server: run `scripts/s3`");
+        let program = std::env::var_os("MINIO").expect("MINIO does not name the server: run `scripts/software/s3`");
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("minio-{name}"));
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();

@@ -1,7 +1,7 @@
 //! Prints the CPU time of real servers natively and in the simulation.
 //!
 //! `cargo bench -p tumult-server-tests [-- NAME…]`, with the names `redis`, `postgres`, `etcd`, `calls`, `idle` and
-//! `failover`. The servers must be in `PATH`: see `scripts/servers.sh`. Native servers listen on the loopback interface.
+//! `failover`. The servers must be in `PATH`: see `scripts/setup/servers.sh`. Native servers listen on the loopback interface.
 //!
 //! `-- snapshots NAME…` compares searches with and without snapshots: `zookeeper`, `temporal`, `sqlite` and `etcd`.
 

@@ -87,7 +87,7 @@ impl Native {
     pub(crate) fn run(&mut self, client: impl FnOnce(&str)) {
         for command in &mut self.commands {
             let started = command.current_dir(&self.folder).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-            self.running.push(started.expect("the servers are in PATH: see scripts/servers.sh"));
+            self.running.push(started.expect("the servers are in PATH: see scripts/setup/servers.sh"));
         }
         client(&format!("127.0.0.1:{}", self.port));
         self.stop();

@@ -26,7 +26,7 @@ fn build(input: &str, output: &str, compiler: &mut Command) -> PathBuf {
         let status = compiler.current_dir(folder()).status();
         assert!(
             status.as_ref().is_ok_and(std::process::ExitStatus::success),
-            "{compiler:?}: {status:?}; scripts/servers.sh installs it"
+            "{compiler:?}: {status:?}; scripts/setup/servers.sh installs it"
         );
     }
     output

@@ -1,5 +1,5 @@
 //! Runs of real servers that continue from drawn moments have the hashes of the same runs from zero.
-//! `scripts/repeat_servers.sh` runs these tests with more seeds and moments.
+//! `scripts/checks/repeat_servers.sh` runs these tests with more seeds and moments.
 
 use std::env;
 

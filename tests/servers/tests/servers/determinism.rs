@@ -1,4 +1,4 @@
-//! The seed decides the whole run of a server, and runs leave nothing behind. `scripts/repeat_servers.sh` runs these tests
+//! The seed decides the whole run of a server, and runs leave nothing behind. `scripts/checks/repeat_servers.sh` runs these tests
 //! with many seeds.
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ fn declare(sim: &mut Sim, server: &str) {
 }
 
 fn setting(name: &str) -> String {
-    env::var(name).unwrap_or_else(|_| panic!("{name} is not set: use scripts/repeat_servers.sh"))
+    env::var(name).unwrap_or_else(|_| panic!("{name} is not set: use scripts/checks/repeat_servers.sh"))
 }
 
 fn append(file: &Path, line: &str) {

@@ -1,4 +1,4 @@
-//! Real servers as processes. `scripts/servers.sh` installs them.
+//! Real servers as processes. `scripts/setup/servers.sh` installs them.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 #[path = "../../../tests/common/child.rs"]

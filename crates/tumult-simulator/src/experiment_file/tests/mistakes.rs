@@ -167,7 +167,7 @@ fn command_of_a_workload_begins_with_a_program_or_a_word_of_the_shell() {
             "title = 'a'\nservers = [{{ name = 'db', kind = 'redis' }}]\n[[consistency]]\nworkload = 'set'\nof = 'db'\n\
              commands.add = 'echo {{element}}'\ncommands.read = '{line}'\n"
         );
-        super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &in_repository("scripts")))
+        super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &in_repository("scripts/release")))
     };
     for line in ["cat /a", "./install.sh", "cd /; ls", "if true; then ls; fi", "A=1 ls", "(ls)"] {
         read(line).unwrap();
@@ -179,7 +179,7 @@ fn command_of_a_workload_begins_with_a_program_or_a_word_of_the_shell() {
 
 #[test]
 fn real_files_are_found_from_the_folder_of_the_file() {
-    let folder = in_repository("scripts").canonicalize().unwrap();
+    let folder = in_repository("scripts/release").canonicalize().unwrap();
     let read = |program: &str| {
         let text = TOML.replace("redis-server", program);
         super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &folder))

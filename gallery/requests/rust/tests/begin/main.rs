@@ -64,7 +64,7 @@ macro_rules! tests {
             }
 
             #[tumult_sim::test(seeds = 100_000)]
-            #[ignore = "only for the comparison of `scripts/request-bugs --random`"]
+            #[ignore = "only for the comparison of `scripts/gallery/request-bugs --random`"]
             fn with_random_faults(sim: &mut Sim) {
                 // The defaults of `random_faults` in experiment files.
                 let kinds = [FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Pause, FaultKind::Partition];
