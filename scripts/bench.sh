@@ -6,39 +6,31 @@
 #
 # Workloads: pingpong, timers, idle, seeds, stream; for unmodified programs tcp, http, turns. Without an argument, all
 # of them run. Streams and unmodified programs are compared with turmoil, the others with madsim; turns has no
-# counterpart and is compared with a fixed target.
+# counterpart and is compared with a fixed target. tests/costs/peers has the programs of these simulators.
 #
-# PEERS   folder with the programs of the other simulators (default: ../shared/peers beside this checkout)
 # ROUNDS  number of alternating measurements of each side, of which the best counts (default: 3)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/common/shell.sh
-peers=${PEERS:-../shared/peers}
-cache=$HOME/.cache/tumult-peers
+peers=${CARGO_TARGET_DIR:-target}/peers
 
 built() { # package, bench
   cargo build --quiet --profile bench -p "$1" --bench "$2" --message-format=json | executable_of "$2"
 }
 wants() { [ -z "$only" ] || [[ " $* " == *" $only "* ]]; }
 only=${1:-}
+all=(pingpong timers idle seeds stream tcp http)
+wants "${all[@]}" turns || fail "unknown workload \`$only\`: choose one of ${all[*]} turns"
 native='' memory='' hosted=''
 if wants pingpong timers idle seeds stream; then native=$(built tumult-sim budget); fi
 if wants tcp http turns; then hosted=$(built tumult-programs speed); fi
 if [ -z "$only" ]; then memory=$(built tumult-sim memory); fi
 
-# The folder may be read-only, so the programs are built in a copy.
-if [ -f "$peers/Cargo.toml" ]; then
-  scratch=$(mktemp -d)
-  trap 'rm -rf "$scratch"' EXIT
-  cp -r "$peers/." "$scratch"
-  (
-    cd "$scratch"
-    export CARGO_TARGET_DIR=$cache
-    RUSTFLAGS="--cfg madsim" cargo build --quiet --release --target-dir "$cache/madsim" --features madsim --bin madsim
-    cargo build --quiet --release --features turmoil --bin turmoil
-    cargo build --quiet --release --features turmoil-http --bin turmoil-http
-  )
-fi
+peer() { # simulator
+  cargo build --quiet --locked --release --manifest-path tests/costs/peers/Cargo.toml --target-dir "$peers/$1" --features "$1"
+}
+if wants pingpong timers idle seeds; then RUSTFLAGS='--cfg madsim' peer madsim; fi
+if wants stream tcp http; then peer turmoil; fi
 
 rate() { awk 'NF > 1 { if ($(NF-1) > best) best = $(NF-1) } END { print best + 0 }'; }
 
@@ -46,22 +38,22 @@ row() { # workload, target if it has one; then ours and theirs, each a command a
   local us='' them=''
   for _ in $(seq "${ROUNDS:-3}"); do
     us+=$($3)$'\n'
-    if [ -x "${4%% *}" ]; then them+=$($4)$'\n'; fi
+    them+=$($4)$'\n'
   done
   awk -v w="$1" -v a="$(rate <<<"$us")" -v b="$(rate <<<"$them")" -v t="$2" \
-    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, b ? a / b : 0, t == "" ? "-" : ">= " t }'
+    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, a / b, t == "" ? "-" : ">= " t }'
 }
 
 printf '%-12s%14s%14s%8s%9s\n' workload ours peer ratio target
-for w in ${only:-pingpong timers idle seeds stream tcp http}; do
+for w in ${only:-${all[*]}}; do
   case $w in pingpong) target=10 ;; seeds) target=4 ;; stream) target=1 ;; tcp) target='' ;; *) target=2.5 ;; esac
   case $w in
     turns) continue ;;
-    stream) row "$w" "$target" "$native $w" "$cache/release/turmoil $w" ;;
+    stream) row "$w" "$target" "$native $w" "$peers/turmoil/release/turmoil $w" ;;
     # Our TCP streams are compared with turmoil's datagrams, whose pingpong has messages of the same size.
-    tcp) row "$w" "$target" "$hosted $w" "$cache/release/turmoil pingpong" ;;
-    http) row "$w" "$target" "$hosted $w" "$cache/release/turmoil-http" ;;
-    *) row "$w" "$target" "$native $w" "$cache/madsim/release/madsim $w" ;;
+    tcp) row "$w" "$target" "$hosted $w" "$peers/turmoil/release/turmoil pingpong" ;;
+    http) row "$w" "$target" "$hosted $w" "$peers/turmoil/release/turmoil $w" ;;
+    *) row "$w" "$target" "$native $w" "$peers/madsim/release/madsim $w" ;;
   esac
 done
 
