@@ -111,7 +111,7 @@ fn documented_commands_exist() {
 
 #[test]
 fn readme_begins_with_its_two_commands() {
-    assert_eq!(documents::commands(tree().text("README.md"))[..2], ["cargo tumult run", "cargo test"]);
+    assert_eq!(documents::commands(tree().text("README.md"))[..2], ["cargo tumult-dev run", "cargo test"]);
 }
 
 #[test]
