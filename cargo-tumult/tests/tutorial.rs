@@ -229,6 +229,17 @@ fn tutorial_commands_and_output_match() {
 }
 
 #[test]
+fn readme_shows_only_code_and_output_of_the_tutorial() {
+    let [readme, tutorial] =
+        ["README.md", "docs/getting-started.md"].map(|page| fs::read_to_string(built::checkout().join(page)).unwrap());
+    // The first block has the commands for a clone of this repository.
+    for block in readme.split("\n```").skip(3).step_by(2) {
+        let (_language, text) = block.split_once('\n').expect("a block has lines");
+        assert!(tutorial.contains(text), "Getting started lacks this block of the README:\n{text}");
+    }
+}
+
+#[test]
 fn tutorial_blocks_are_parsed_as_commands_output_and_files() {
     let page = "A.\n\n```sh\ncd a\ncargo test\n```\n\n```text\nok\n```\n\nAdd this to `a.rs`:\n\n```rust\nfn a() {}\n```\n\
                 Into `b.md`, in place of what is there:\n\n```markdown\n# B\n```\n\nCreate `c.rs`:\n\n```rust\nfn c() {}\n```\n";

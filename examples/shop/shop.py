@@ -1,4 +1,4 @@
-"""A web service that accepts orders, and a worker that ships them. docs/applications.md finds its defect."""
+"""A web service that accepts orders, and a worker that ships them. docs/deployment.md finds its defect."""
 
 import os
 import sys

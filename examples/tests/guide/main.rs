@@ -1,6 +1,7 @@
 //! The shorter examples of the pages in `docs/`.
 
 mod faults;
+mod first_search;
 mod migrated;
 mod overload;
 mod paid_once;

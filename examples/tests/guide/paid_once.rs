@@ -1,4 +1,4 @@
-//! The first test of "Getting started". `scripts/manual/diagram` makes the picture of the README from its failure.
+//! The bug of "Getting started", on a lossy link. `scripts/manual/diagram` makes the picture of the README from its failure.
 
 use tumult_sim::{Sim, process};
 

@@ -6,7 +6,7 @@ const SHOP: &str = include_str!("../../../../../examples/shop/shop.toml");
 
 #[test]
 fn guide_shows_the_example() {
-    assert!(std::fs::read_to_string(super::in_repository("docs/applications.md")).unwrap().contains(SHOP));
+    assert!(std::fs::read_to_string(super::in_repository("docs/beyond-auto.md")).unwrap().contains(SHOP));
     read("shop.toml", SHOP).unwrap();
     let mode = "failure_mode = { id = 'FM_63', open = true, symptom = 'NO_OVERSELL' }";
     read("shop.toml", format!("{mode}\n{}", SHOP.replace("INV_001", "NO_OVERSELL"))).unwrap();
