@@ -3,12 +3,13 @@
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
+use tumult_runner::command::Ended;
+
 use crate::args::Run;
 use crate::companion::Simulator;
 use crate::error::Error;
 
-/// The package of all experiment files, in tokens and in the folder of artifacts. tumult-simulator has the same constant.
-pub(crate) const PACKAGE: &str = "experiment-files";
+pub(crate) use tumult_runner::command::PACKAGE_OF_FILES as PACKAGE;
 
 /// Returns the experiment files that the arguments name; none if they select tests.
 pub(crate) fn named(args: &Run) -> Result<Vec<&Path>, Error> {
@@ -57,9 +58,9 @@ pub(crate) fn check(files: &[&Path], variables: &[(&str, PathBuf)]) -> Result<()
 pub(crate) fn run(file: &Path, variables: &[(&str, PathBuf)]) -> Result<bool, Error> {
     let status = Simulator::find()?.command()?.arg("run").arg(file).envs(variables.iter().cloned()).status();
     let status = status.map_err(|e| Simulator::not_started(&e))?;
-    match status.code() {
-        Some(0) => Ok(true),
-        Some(1) => Ok(false),
+    match status.code().map(Ended::of) {
+        Some(Some(Ended::Passed)) => Ok(true),
+        Some(Some(Ended::Failed)) => Ok(false),
         Some(_) => Err(Error::new(format!("run `{}`: see the message above", file.display()))),
         None => Err(Error::new(format!("run `{}`: its process ended with {status}", file.display()))),
     }

@@ -9,7 +9,7 @@ use tumult_base::judge::Allowance;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::kinds::Kind;
-use super::servers::Servers;
+use super::servers::ServerOptions;
 use crate::args::{Features, at_least_one, time};
 use crate::error::Error;
 use crate::messages::Format;
@@ -291,7 +291,7 @@ pub(crate) struct Machine {
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) clock_read: Option<String>,
     #[command(flatten)]
-    pub(super) servers: Servers,
+    pub(super) servers: ServerOptions,
 }
 
 impl Machine {

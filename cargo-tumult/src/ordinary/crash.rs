@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
-use serde::Serialize;
 use tumult_base::judge::Allowance;
+use tumult_runner::command::{CrashSearch, Ended, Request};
 
 use super::Machine;
 use super::launcher::Launcher;
-use super::request::Request;
+use super::request::RequestBuilder as _;
 use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
@@ -20,11 +20,8 @@ use crate::workspace;
 
 /// The default number of states at each crash point.
 const STATES: u32 = 16;
-/// The exit status if the search could not begin, also that of the simulator.
-const NO_SEARCH: u8 = 2;
-/// The exit status if `--time` has ended the search without a finding, and that of the simulator.
+/// The exit status if `--time` has ended the search without a finding. The others are those of the simulator.
 const INCOMPLETE: u8 = 3;
-const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 
 /// Options of `cargo tumult crash`.
 #[derive(Debug, Args)]
@@ -75,33 +72,16 @@ pub(crate) struct Crash {
     machine: Machine,
 }
 
-/// The part of a request that describes the search. tumult-simulator documents the fields.
-#[derive(Clone, Debug, Serialize)]
-pub(super) struct Search {
-    setup: Option<String>,
-    check: String,
-    states: u32,
-    twice: bool,
-    errors: bool,
-}
-
-impl Search {
-    pub(super) fn of(setup: Option<&String>, check: &str) -> Self {
-        Self { setup: setup.cloned(), check: check.to_owned(), states: STATES, twice: false, errors: false }
-    }
-
-    /// Returns the options that a replay needs.
-    pub(super) fn options(&self) -> Vec<String> {
-        let setup = self.setup.iter().flat_map(|setup| ["--setup", setup]);
-        setup.chain(["--check", &self.check]).map(str::to_owned).collect()
-    }
+/// Returns the search with these scripts and the default options.
+pub(super) fn with_scripts(setup: Option<&String>, check: &str) -> CrashSearch {
+    CrashSearch { setup: setup.cloned(), check: check.to_owned(), states: STATES, twice: false, errors: false }
 }
 
 /// Runs the search. The simulator prints the result.
 pub(crate) fn crash(args: &Crash) -> ExitCode {
     search(args).unwrap_or_else(|error| {
         say(format_args!("error: {error}"));
-        ExitCode::from(NO_SEARCH)
+        Ended::NotStarted.into()
     })
 }
 
@@ -120,7 +100,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
             "use `--check`: an empty script accepts every crash state; write a command that reads the files",
         ));
     }
-    let search = Search { states, twice, errors, ..Search::of(args.setup.as_ref(), &args.check) };
+    let search = CrashSearch { states, twice, errors, ..with_scripts(args.setup.as_ref(), &args.check) };
     let mut request =
         Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search).named_as_stored(None);
     request.allowed.clone_from(&args.allow);
@@ -132,9 +112,9 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
     }
     let status = Launcher::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
-    match status.code() {
-        Some(code @ 0..=2) => Ok(ExitCode::from(code as u8)),
-        Some(INCOMPLETE_IN_SIMULATOR) => Ok(ExitCode::from(INCOMPLETE)),
+    match status.code().and_then(Ended::of) {
+        Some(ended @ (Ended::Passed | Ended::Failed | Ended::NotStarted)) => Ok(ended.into()),
+        Some(Ended::Incomplete) => Ok(ExitCode::from(INCOMPLETE)),
         _ => Err(Error::new(format!("search: the simulator ended with {status}"))),
     }
 }

@@ -1,10 +1,11 @@
 //! [`Kind`]: the things that the seeds vary, besides the order of threads and random bytes.
 
 use clap::ValueEnum;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use tumult_runner::command::VariationKind;
 
 /// A value of `--vary`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Kind {
     /// Tests in the same binary also run together.
@@ -21,26 +22,33 @@ pub(super) enum Kind {
     All,
 }
 
-impl Kind {
-    pub(super) const EACH: [Self; 5] = [Self::Tests, Self::Clock, Self::Directories, Self::Atomics, Self::SlowThreads];
-
-    /// Returns the `earlier` kinds with the `added` and without the `removed` ones. A name takes precedence over `all`.
-    pub(super) fn changed(earlier: &[Self], added: &[Self], removed: &[Self]) -> Vec<Self> {
-        let choice = |kind: Self| (added.contains(&kind) || removed.contains(&kind)).then(|| !removed.contains(&kind));
-        Self::EACH
-            .into_iter()
-            .filter(|kind| choice(*kind).or(choice(Self::All)).unwrap_or(earlier.contains(kind)))
-            .collect()
-    }
-
-    pub(super) const fn words(self) -> &'static str {
-        match self {
-            Self::Tests => "tests in one process",
-            Self::Clock => "start time",
-            Self::Directories => "directory entry order",
-            Self::Atomics => "races between atomic operations",
-            Self::SlowThreads => "slow threads",
-            Self::All => "everything",
+impl From<VariationKind> for Kind {
+    fn from(kind: VariationKind) -> Self {
+        match kind {
+            VariationKind::Tests => Self::Tests,
+            VariationKind::Clock => Self::Clock,
+            VariationKind::Directories => Self::Directories,
+            VariationKind::Atomics => Self::Atomics,
+            VariationKind::SlowThreads => Self::SlowThreads,
         }
+    }
+}
+
+/// Returns the `earlier` kinds with the `added` and without the `removed` ones. A name takes precedence over `all`.
+pub(super) fn changed(earlier: &[VariationKind], added: &[Kind], removed: &[Kind]) -> Vec<VariationKind> {
+    let choice = |kind: Kind| (added.contains(&kind) || removed.contains(&kind)).then(|| !removed.contains(&kind));
+    VariationKind::ALL
+        .into_iter()
+        .filter(|kind| choice((*kind).into()).or(choice(Kind::All)).unwrap_or(earlier.contains(kind)))
+        .collect()
+}
+
+pub(super) const fn words(kind: VariationKind) -> &'static str {
+    match kind {
+        VariationKind::Tests => "tests in one process",
+        VariationKind::Clock => "start time",
+        VariationKind::Directories => "directory entry order",
+        VariationKind::Atomics => "races between atomic operations",
+        VariationKind::SlowThreads => "slow threads",
     }
 }

@@ -4,15 +4,11 @@ use std::io::{self, BufRead as _, BufReader, PipeReader, Write as _};
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use tumult_runner::search::census::AWAITS_REQUEST;
+use tumult_runner::command::{AWAITS_REQUEST, Ended, REQUEST, Request};
 use tumult_runner::search::progress_prefix;
 
-use super::request::Request;
 use crate::companion::Simulator;
 use crate::error::Error;
-
-/// The exit status with which the simulator asks for an instrumented build.
-const NEEDS_INSTRUMENTATION: i32 = 3;
 
 /// The executable of the simulator, and the variables that configure its searches.
 #[derive(Debug)]
@@ -58,7 +54,7 @@ impl<'a> Launcher<'a> {
         let (text, announced) = running.read(&progress_prefix(&request.name), show).map_err(failed)?;
         let code = announced.map_or_else(|| code_of(request, running.child.wait().map_err(failed)?), Ok)?;
         *kept = announced.map(|_| running);
-        if code == NEEDS_INSTRUMENTATION {
+        if Ended::of(code) == Some(Ended::NeedsInstrumentation) {
             return Ok(None);
         }
         Ok(Some((has_passed(request, code, text.trim().trim_start_matches("error: "))?, text)))
@@ -67,7 +63,7 @@ impl<'a> Launcher<'a> {
     pub(super) fn command(&self, request: &Request) -> Result<Command, Error> {
         let mut command = self.simulator.command()?;
         // All users can read the arguments of a process, and the request contains the values of `--env`.
-        command.arg("ordinary").env("TUMULT_REQUEST", json(request)?).envs(self.variables.iter().cloned());
+        command.arg("ordinary").env(REQUEST, json(request)?).envs(self.variables.iter().cloned());
         command.stdin(Stdio::null());
         Ok(command)
     }
@@ -117,9 +113,9 @@ fn code_of(request: &Request, status: ExitStatus) -> Result<i32, Error> {
 }
 
 fn has_passed(request: &Request, code: i32, message: &str) -> Result<bool, Error> {
-    match code {
-        0 => Ok(true),
-        1 => Ok(false),
+    match Ended::of(code) {
+        Some(Ended::Passed) => Ok(true),
+        Some(Ended::Failed) => Ok(false),
         _ => Err(Error::new(format!("simulate {}: {message}", request.name))),
     }
 }

@@ -28,6 +28,7 @@ use std::process::{ExitCode, Stdio};
 use std::time::Instant;
 
 use clap::ColorChoice;
+use tumult_runner::command::Request;
 use tumult_runner::search::{self, census::Finding};
 
 use crate::args::Origin;
@@ -49,7 +50,7 @@ pub(crate) use crash::{Crash, crash};
 use display::Display;
 use launcher::Launcher;
 pub(crate) use request::PROGRAMS;
-use request::Request;
+use request::RequestBuilder as _;
 pub(crate) use results::{nothing_simulated, table};
 use schedule::Schedule;
 use suite::Suite;
@@ -158,7 +159,7 @@ pub(crate) fn replay(
         Some(workspace) => find_test(token, workspace, origin)?,
         None => machine.for_program(&split_words(origin.exec.as_deref().unwrap_or_default()))?,
     };
-    let crashes = origin.check.as_ref().map(|check| crash::Search::of(origin.setup.as_ref(), check));
+    let crashes = origin.check.as_ref().map(|check| crash::with_scripts(origin.setup.as_ref(), check));
     let request = crashes.into_iter().fold(request, Request::with_crashes).named_as_stored(Some(token));
     if request.name != token.path {
         return Err(Error::new(

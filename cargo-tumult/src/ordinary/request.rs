@@ -1,21 +1,18 @@
-//! [`Request`]: one test or program for tumult-simulator.
+//! Builds the [`Request`] with which tumult-simulator runs one test or program.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use serde::Serialize;
-use tumult_base::judge::{Allowance, Obligation};
+use tumult_runner::command::{CrashSearch, Member, Request, VariationKind};
 use tumult_runner::search::census::CRATE;
 use tumult_runner::search::{Regressions, Replay};
 use tumult_runner::secrets::{Mask, in_urls, in_variable};
 use tumult_scenario::process::OrdinaryFault;
 
 use super::args::{ALL_FAULTS, Machine, Search};
-use super::crash;
-use super::kinds::Kind;
+use super::kinds;
 use super::libraries;
 use super::listing::{Listed, file_name};
-use super::servers::Servers;
+use super::servers::ServerOptions;
 use crate::error::Error;
 use crate::secrets::{concealed, without_url_secrets};
 use crate::text::shell_words;
@@ -23,72 +20,36 @@ use crate::text::shell_words;
 /// The package of all programs, in tokens and in the folder of artifacts.
 pub(crate) const PROGRAMS: &str = "executed-programs";
 
-/// A test or a program, with its machine. tumult-simulator documents the fields.
-#[derive(Clone, Debug, Default, Serialize)]
-#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
-pub(super) struct Request {
-    version: &'static str,
-    pub(super) package: String,
-    pub(super) name: String,
-    /// The name of a program without masking, under which earlier releases have stored its tokens and pins.
-    #[serde(skip)]
-    former_name: String,
-    pub(super) name_in_harness: String,
-    pub(super) options: String,
-    program: PathBuf,
-    arguments: Vec<String>,
-    variables: Vec<(String, String)>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    secrets: Vec<String>,
-    directory: PathBuf,
-    folders: Vec<PathBuf>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    user: Option<String>,
-    pub(super) faults: Vec<String>,
-    #[serde(skip_serializing_if = "Servers::is_empty")]
-    pub(super) servers: Servers,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) shares_servers: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    clock_read: Option<Duration>,
-    timeout: Option<Duration>,
-    is_test: bool,
-    pub(super) runs_natively: bool,
-    pub(super) denies_unsupported: bool,
-    pub(super) denies_slow_threads: bool,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) must_pass: bool,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) allowed: Vec<Allowance>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) warnings: Vec<(Obligation, String)>,
-    pub(super) varies: Vec<Kind>,
-    pub(super) group: Vec<Member>,
-    pub(super) earlier: Vec<String>,
-    pub(super) may_instrument: bool,
-    pub(super) seeds: Option<u64>,
-    must_fail: bool,
-    pub(super) shows_output: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    crash: Option<crash::Search>,
-}
-
-/// A test of a group.
-#[derive(Clone, Debug, Serialize)]
-pub(super) struct Member {
-    pub(super) name: String,
-    pub(super) has_passed: bool,
-    pub(super) is_stress_test: bool,
-}
-
-impl Request {
+/// The steps in which the options of the command become a request.
+pub(super) trait RequestBuilder: Sized {
     /// Returns the part of a request that describes the machine.
-    pub(super) fn on(machine: &Machine) -> Result<Self, Error> {
+    fn on(machine: &Machine) -> Result<Self, Error>;
+
+    /// Returns the same for a machine whose replays need only these `options`.
+    fn replayed_with(machine: &Machine, options: &[String]) -> Result<Self, Error>;
+
+    /// Returns the request under its former name if a `token` has that, or without a token if pins have it.
+    fn named_as_stored(self, token: Option<&Replay>) -> Self;
+
+    /// Applies the options of a search, which take precedence over the stored settings.
+    fn apply(&mut self, search: &Search);
+
+    /// Returns the request for a test on this machine. `build` are the options of cargo, and `folders` those of the workspace.
+    fn for_test(&self, test: &Listed, build: &[String], folders: &[PathBuf]) -> Self;
+
+    /// Returns the request for a program on this machine, which runs in the current folder.
+    fn for_program(self, command: &[String]) -> Result<Self, Error>;
+
+    /// Turns the request for a program into that for a search of its crash points.
+    fn with_crashes(self, search: CrashSearch) -> Self;
+}
+
+impl RequestBuilder for Request {
+    fn on(machine: &Machine) -> Result<Self, Error> {
         Self::replayed_with(machine, &machine.options())
     }
 
-    /// Returns the same for a machine whose replays need only these `options`.
-    pub(super) fn replayed_with(machine: &Machine, options: &[String]) -> Result<Self, Error> {
+    fn replayed_with(machine: &Machine, options: &[String]) -> Result<Self, Error> {
         if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return Err(Error::new("simulate an executable: this needs x86-64 Linux; run the command there"));
         }
@@ -98,22 +59,21 @@ impl Request {
         let duration = |text: &String| tumult_base::parse_duration(text).expect("the option was checked");
         let secrets = secrets_of(machine)?;
         Ok(Self {
-            version: env!("CARGO_PKG_VERSION"),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
             options: replay_words(options, &secrets),
             secrets,
             variables: machine.variables.iter().map(|it| variable(it)).collect::<Result<_, _>>()?,
             folders: machine.folders.iter().map(|it| folder(it)).collect::<Result<_, _>>()?,
             user: machine.user.clone(),
             faults: faults.collect(),
-            servers: machine.servers.clone(),
+            servers: (&machine.servers).into(),
             clock_read: machine.clock_read.as_ref().map(duration),
             timeout: machine.timeout.as_ref().map(duration),
             ..Self::default()
         })
     }
 
-    /// Returns the request under its former name if a `token` has that, or without a token if pins have it.
-    pub(super) fn named_as_stored(self, token: Option<&Replay>) -> Self {
+    fn named_as_stored(self, token: Option<&Replay>) -> Self {
         let has_pins = || {
             let folder =
                 Regressions::folder(&self.directory, PROGRAMS, std::env::var_os("TUMULT_REGRESSIONS").as_deref());
@@ -124,47 +84,20 @@ impl Request {
         if is_former { Self { name: self.former_name.clone(), ..self } } else { self }
     }
 
-    /// Applies the options of a search, which take precedence over the stored settings.
-    pub(super) fn apply(&mut self, search: &Search) {
+    fn apply(&mut self, search: &Search) {
         self.denies_unsupported |= search.deny_unsupported;
         self.denies_slow_threads |= search.deny_slow_threads;
         self.must_pass = (self.must_pass || search.must_pass) && search.kind.is_some();
         self.allowed.extend_from_slice(&search.allow);
-        self.varies = Kind::changed(&self.varies, &search.vary, &search.no_vary);
+        self.varies = kinds::changed(&self.varies, &search.vary, &search.no_vary);
         self.varies.retain(|_| search.kind.is_none());
         // The stored machines have started before the seed, so another date would end their leases and sessions.
-        self.varies.retain(|kind| *kind != Kind::Clock || !self.servers.has_machines());
+        self.varies.retain(|kind| *kind != VariationKind::Clock || !self.servers.has_machines());
         let is_fault = self.has_slow_threads();
-        self.varies.retain(|kind| *kind != Kind::SlowThreads || !is_fault && search.seed.is_none());
+        self.varies.retain(|kind| *kind != VariationKind::SlowThreads || !is_fault && search.seed.is_none());
     }
 
-    /// Returns whether each seed has slow threads, as a fault.
-    pub(super) fn has_slow_threads(&self) -> bool {
-        self.faults.contains(&OrdinaryFault::SlowThreads.to_string())
-    }
-
-    /// Returns whether both requests start the same program on the same machine, with the same variations.
-    pub(super) fn has_machine_of(&self, other: &Self) -> bool {
-        let is_varied_alike = |kind: &Kind| *kind == Kind::SlowThreads || self.varies.contains(kind);
-        self.machine() == other.machine() && other.varies.iter().all(is_varied_alike)
-    }
-
-    /// Returns whether the runs of both requests are equal until their servers are ready.
-    pub(super) fn can_share_servers(&self, other: &Self) -> bool {
-        (self.machine(), &self.faults, self.must_pass) == (other.machine(), &other.faults, other.must_pass)
-    }
-
-    fn machine(&self) -> impl PartialEq {
-        (&self.program, &self.variables, &self.folders, &self.user, &self.servers, self.clock_read)
-    }
-
-    /// Returns the name of the target of a test.
-    pub(super) fn label(&self) -> &str {
-        self.name.split("::").next().unwrap_or_default()
-    }
-
-    /// Returns the request for a test on this machine. `build` are the options of cargo, and `folders` those of the workspace.
-    pub(super) fn for_test(&self, test: &Listed, build: &[String], folders: &[PathBuf]) -> Self {
+    fn for_test(&self, test: &Listed, build: &[String], folders: &[PathBuf]) -> Self {
         let start = &test.binary.start;
         let libraries = start.variables.iter().filter(|(name, _)| name == libraries::PATH);
         let libraries = libraries.flat_map(|(_, folders)| std::env::split_paths(folders));
@@ -192,8 +125,7 @@ impl Request {
         }
     }
 
-    /// Returns the request for a program on this machine, which runs in the current folder.
-    pub(super) fn for_program(mut self, command: &[String]) -> Result<Self, Error> {
+    fn for_program(mut self, command: &[String]) -> Result<Self, Error> {
         let (program, arguments) =
             command.split_first().ok_or_else(|| Error::new("run a program: the command line is empty"))?;
         let line = shlex::try_join(command.iter().map(String::as_str)).expect("an argument has no zero byte");
@@ -214,8 +146,7 @@ impl Request {
         })
     }
 
-    /// Turns the request for a program into that for a search of its crash points.
-    pub(super) fn with_crashes(mut self, search: crash::Search) -> Self {
+    fn with_crashes(mut self, search: CrashSearch) -> Self {
         self.secrets.extend(search.options().iter().flat_map(|word| in_urls(word)));
         let options = format!("{} {}", self.options.trim_end(), replay_words(&search.options(), &self.secrets));
         let program = file_name(&self.program.file_name().unwrap_or_default().to_string_lossy());
@@ -227,7 +158,7 @@ impl Request {
 
 /// Returns the passwords of the servers, and the secrets in the variables.
 fn secrets_of(machine: &Machine) -> Result<Vec<String>, Error> {
-    let Servers { options, settings, .. } = &machine.servers;
+    let ServerOptions { options, settings, .. } = &machine.servers;
     let mut all: Vec<String> = options.iter().chain(settings).flat_map(|text| in_urls(text)).collect();
     for option in &machine.variables {
         let (name, value) = variable(option)?;

@@ -2,11 +2,11 @@
 
 use tumult_base::judge::Obligation;
 use tumult_base::shortened;
+use tumult_runner::command::{Request, VariationKind};
 use tumult_runner::search::census::{Finding, Tally};
 
-use super::kinds::Kind;
+use super::kinds;
 use super::listing::is_group;
-use super::request::Request;
 use crate::error::Error;
 use crate::human::count;
 use crate::record::{Record, total};
@@ -87,13 +87,16 @@ pub(super) fn closing(records: &[Record], unit: &str) -> String {
 /// Returns the lines that say what the seeds of these requests have varied, and what they have not.
 pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool, is_instrumented: bool) -> String {
     let (mut varied, mut fixed) = (vec!["thread scheduling".to_owned(), "random bytes".to_owned()], vec![]);
-    for kind in Kind::EACH {
-        let has = |it: &&Request| it.varies.contains(&kind) || kind == Kind::SlowThreads && it.has_slow_threads();
+    for kind in VariationKind::ALL {
+        let has =
+            |it: &&Request| it.varies.contains(&kind) || kind == VariationKind::SlowThreads && it.has_slow_threads();
         match requests.iter().filter(has).count() {
-            _ if kind == Kind::Tests && requests.len() == 1 => {}
-            tests if tests == 0 || kind == Kind::Tests && !has_groups => fixed.push(kind.words().to_owned()),
-            tests if tests == requests.len() => varied.push(kind.words().to_owned()),
-            tests => varied.push(format!("{} (for {})", kind.words(), count(tests as u64, "test"))),
+            _ if kind == VariationKind::Tests && requests.len() == 1 => {}
+            tests if tests == 0 || kind == VariationKind::Tests && !has_groups => {
+                fixed.push(kinds::words(kind).to_owned());
+            }
+            tests if tests == requests.len() => varied.push(kinds::words(kind).to_owned()),
+            tests => varied.push(format!("{} (for {})", kinds::words(kind), count(tests as u64, "test"))),
         }
     }
     let is_stress_test = |it: &&Record| {
@@ -110,7 +113,7 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     {
         if is_on { &mut varied } else { &mut fixed }.push(words.to_owned());
     }
-    if !is_instrumented && requests.iter().all(|request| !request.varies.contains(&Kind::Atomics)) {
+    if !is_instrumented && requests.iter().all(|request| !request.varies.contains(&VariationKind::Atomics)) {
         fixed.push("preemption of CPU-bound threads (they switch only at system calls)".to_owned());
     }
     fixed.push("weak memory ordering".to_owned());

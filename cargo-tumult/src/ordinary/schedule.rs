@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use tumult_runner::command::Request;
 use tumult_runner::search::Status;
 
 use super::args::Test;
 use super::display::Display;
 use super::launcher::{Launcher, Running};
-use super::request::Request;
 use crate::error::Error;
 use crate::record::Record;
 use crate::summaries::{self, Since};

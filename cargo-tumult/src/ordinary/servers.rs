@@ -3,19 +3,17 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use serde::Serialize;
-use serde_json::{Map, Value};
 use tumult_base::judge::{Extent, Obligation, judge};
+use tumult_runner::command::{Request, Servers};
 
 use super::args::Test;
-use super::request::Request;
 use crate::error::Error;
 use crate::record::Record;
 use crate::summaries;
 
-/// The options, and the stored settings that only a manifest can have.
-#[derive(Clone, Debug, Default, PartialEq, Args, Serialize)]
-pub(super) struct Servers {
+/// The options that describe the servers.
+#[derive(Clone, Debug, Default, Args)]
+pub(super) struct ServerOptions {
     /// Start a real server in the simulation, on localhost: postgres, mariadb, redis, etcd, nats or s3, or a URL that
     /// sets its user, password, port and database; can be repeated.
     #[arg(long = "server", id = "server", value_name = "KIND|URL")]
@@ -23,39 +21,25 @@ pub(super) struct Servers {
     /// Set a server's migrations, migrate, sql, locale or executable, such as 'postgres.migrate=sqlx migrate run';
     /// can be repeated.
     #[arg(long = "server-set", id = "server_set", value_name = "NAME.KEY=VALUE")]
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) settings: Vec<String>,
     /// Inject a server fault, such as 'at 20ms kill postgres for 1s'; can be repeated.
     #[arg(long = "server-fault", id = "server_fault", value_name = "FAULT")]
     pub(super) faults: Vec<String>,
     /// Run against the servers and machines of this experiment file, with its faults and invariants.
     #[arg(long, value_name = "FILE")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deployment: Option<String>,
-    #[arg(skip)]
-    #[serde(rename = "servers")]
-    pub(super) stored: Vec<Map<String, Value>>,
-    #[arg(skip)]
-    pub(super) machines: Vec<Map<String, Value>>,
-    /// The file with these two lists. Their paths begin in its directory.
-    #[arg(skip)]
-    pub(super) manifest: Option<PathBuf>,
 }
 
-impl Servers {
+impl From<&ServerOptions> for Servers {
+    fn from(given: &ServerOptions) -> Self {
+        let ServerOptions { options, settings, faults, deployment } = given.clone();
+        Self { options, settings, faults, deployment: deployment.map(PathBuf::from), ..Self::default() }
+    }
+}
+
+impl ServerOptions {
     pub(super) fn is_empty(&self) -> bool {
-        let has_no_options = self.options.is_empty() && self.settings.is_empty() && self.faults.is_empty();
-        has_no_options && self.stored.is_empty() && !self.has_machines()
-    }
-
-    /// Returns whether anything but presets may run beside the test.
-    pub(super) const fn has_machines(&self) -> bool {
-        !self.machines.is_empty() || self.deployment.is_some()
-    }
-
-    /// Returns whether a table has set `servers` or `machines`, even to an empty list, or a deployment takes their place.
-    pub(super) const fn has_stored_lists(&self) -> bool {
-        self.manifest.is_some() || self.deployment.is_some()
+        Servers::from(self).is_empty()
     }
 }
 

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use tumult_base::judge::Allowance;
+use tumult_runner::command::Servers;
 
 use super::args::Machine;
 use super::kinds::Kind;
-use super::servers::Servers;
 use crate::error::Error;
 use crate::workspace::Workspace;
 
@@ -103,12 +103,12 @@ impl Settings {
     }
 
     /// Returns the servers `above` with those of this table, unless a more specific table has replaced them.
-    fn servers_below(&self, mut above: Servers) -> Servers {
+    pub(super) fn servers_below(&self, mut above: Servers) -> Servers {
         if above.has_stored_lists() {
             return above;
         }
         above.faults.extend_from_slice(&self.server_faults);
-        above.deployment.clone_from(&self.deployment);
+        above.deployment = self.deployment.as_ref().map(PathBuf::from);
         if self.servers.is_some() || self.machines.is_some() {
             above.stored = self.servers.clone().unwrap_or_default();
             above.machines = self.machines.clone().unwrap_or_default();
@@ -117,10 +117,10 @@ impl Settings {
         above
     }
 
-    /// Returns a `machine` with these settings, where it has none of its own.
+    /// Returns a `machine` with these settings, where it has none of its own. The servers stay as they are.
     pub(super) fn below(&self, machine: Machine) -> Machine {
         Machine {
-            servers: self.servers_below(machine.servers),
+            servers: machine.servers,
             clock_read: machine.clock_read.or_else(|| self.clock_read.clone()),
             faults: [self.faults.clone(), machine.faults].concat(),
             timeout: machine.timeout.or_else(|| self.timeout.clone()),

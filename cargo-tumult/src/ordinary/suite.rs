@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use tumult_base::judge::Obligation;
+use tumult_runner::command::{Request, Servers, VariationKind};
 use tumult_runner::search::census::{CRATE, Finding, Tally};
 use tumult_runner::search::orphaned_pins;
 
 use super::args::{Build, Filter, Machine, Shown, Test};
-use super::kinds::Kind;
+use super::kinds;
 use super::listing::{self, Listed};
-use super::request::Request;
+use super::request::RequestBuilder as _;
 use super::settings::Settings;
 use super::{binaries, doctests};
 use crate::error::Error;
@@ -73,7 +74,9 @@ impl Suite<'_> {
         single[0].warnings.extend(unused_filters.into_iter().map(|filter| (Obligation::Filter, unused(filter))));
         single[0].warnings.extend(orphans.into_iter().map(|text| (Obligation::Pin, text)));
         groups.retain(|group| {
-            args.search.seed.is_none() && group.varies.contains(&Kind::Tests) && members(group, &single).count() > 1
+            args.search.seed.is_none()
+                && group.varies.contains(&VariationKind::Tests)
+                && members(group, &single).count() > 1
         });
         name_earlier_tests(&mut single, &groups);
         Ok((single, groups))
@@ -176,9 +179,11 @@ impl Suite<'_> {
 
     /// Returns the request of a test with its machine, which suffices for a replay.
     pub(super) fn request(&self, test: &Listed) -> Result<Request, Error> {
-        let with_stored = self.settings(test)?.iter().rfold(self.machine.clone(), |above, it| it.below(above));
+        let stored: Vec<Settings> = self.settings(test)?;
+        let with_stored = stored.iter().rfold(self.machine.clone(), |above, it| it.below(above));
+        let servers: Servers = stored.iter().rfold((&self.machine.servers).into(), |above, it| it.servers_below(above));
         // A replay reads the stored settings again.
-        let machine = Request::replayed_with(&with_stored, &self.machine.options())?;
+        let machine = Request { servers, ..Request::replayed_with(&with_stored, &self.machine.options())? };
         let mut folders = self.workspace.folders();
         folders.extend(self.build.target_dir.iter().map(|_| self.target_folder()));
         Ok(machine.for_test(test, &self.options, &folders))
@@ -190,9 +195,10 @@ impl Suite<'_> {
         let is_serial =
             test.binary.start.variable(THREADS) == Some("1") || std::env::var(THREADS).is_ok_and(|it| it == "1");
         let is_isolated = is_serial || self.workspace.uses_nextest();
-        request.varies = Kind::EACH.into_iter().filter(|kind| *kind != Kind::Tests || !is_isolated).collect();
+        request.varies =
+            VariationKind::ALL.into_iter().filter(|kind| *kind != VariationKind::Tests || !is_isolated).collect();
         for stored in self.settings(test)? {
-            request.varies = Kind::changed(&request.varies, &stored.vary, &stored.no_vary);
+            request.varies = kinds::changed(&request.varies, &stored.vary, &stored.no_vary);
             request.allowed.extend(stored.allowed);
             request.seeds = stored.seeds.map(u64::from).or(request.seeds);
             request.denies_unsupported = stored.deny_unsupported.unwrap_or(request.denies_unsupported);
@@ -218,7 +224,8 @@ const THREADS: &str = "RUST_TEST_THREADS";
 
 /// Returns the `single` tests that can run in a group, each with its index there.
 fn members<'a>(group: &'a Request, single: &'a [Request]) -> impl Iterator<Item = (usize, &'a Request)> {
-    let fitting = single.iter().filter(|test| test.has_machine_of(group) && test.varies.contains(&Kind::Tests));
+    let fitting =
+        single.iter().filter(|test| test.has_machine_of(group) && test.varies.contains(&VariationKind::Tests));
     fitting.filter_map(|test| Some((group.group.iter().position(|it| it.name == test.name_in_harness)?, test)))
 }
 

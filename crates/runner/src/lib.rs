@@ -7,6 +7,8 @@
     allow(dead_code, reason = "only the searches of executables use some helpers")
 )]
 
+#[cfg(feature = "command")]
+pub mod command;
 pub mod failure_modes;
 pub mod ordinary;
 pub mod protocols;

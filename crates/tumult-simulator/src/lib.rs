@@ -3,8 +3,7 @@
 //! and `plain_test` and `retries` judge the tests in both.
 //!
 //! `cargo tumult` calls [`run`] in a new process, passes its options in the `TUMULT_…` variables, and reads the results from the
-//! folder of artifacts, as it does with a test. The exit status is 0 if the test passed, 1 if it failed, 2 if it
-//! could not start, 3 if it needs an instrumented build, and 4 if a search of crash points is incomplete.
+//! folder of artifacts, as it does with a test. [`Ended`] lists the exit statuses.
 //!
 //! This crate has no stable interface of its own.
 
@@ -19,39 +18,22 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use tumult_runner::command::{Ended, REQUEST};
 use tumult_runner::search::check_environment;
 use tumult_runner::text::visible;
-
-/// The variable with the request of `ordinary`. Workers inherit it, unlike standard input.
-const REQUEST: &str = "TUMULT_REQUEST";
 
 // The feature `protocols` of tumult-sim does the same, but would also apply to all tests that are built with the command.
 #[linkme::distributed_slice(tumult_scenario::requests::DECODERS)]
 static DECODER: fn() -> tumult_protocols::Decode = tumult_protocols::decoder;
 
-/// The result of a request.
-#[derive(Clone, Copy, Debug)]
-enum Ended {
-    Passed = 0,
-    Failed = 1,
-    NeedsInstrumentation = 3,
-    Incomplete = 4,
-}
-
-impl From<bool> for Ended {
-    fn from(has_passed: bool) -> Self {
-        if has_passed { Self::Passed } else { Self::Failed }
-    }
-}
-
 /// Runs the simulations that `arguments` ask for. The main thread must call it, as workers repeat the command line.
 pub fn run(arguments: &[OsString]) -> ExitCode {
     match check_environment().map_err(|error| error.to_string()).and_then(|()| dispatch(arguments)) {
-        Ok(ended) => ExitCode::from(ended as u8),
+        Ok(ended) => ended.into(),
         Err(message) => {
             // There is no other place to report a write error.
             let _ = writeln!(std::io::stderr(), "error: {}", visible(&message));
-            ExitCode::from(2)
+            Ended::NotStarted.into()
         }
     }
 }

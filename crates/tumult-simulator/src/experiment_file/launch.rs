@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::process::Command;
 
+use tumult_runner::command::PACKAGE_OF_FILES;
 use tumult_runner::failure_modes::run_standalone;
 use tumult_runner::search::findings::MODES_OF_FILES;
 use tumult_runner::search::{Replay, orphaned_pins};
@@ -21,8 +22,6 @@ use super::syntax::Syntax;
 use super::{declare, load, missing, name, names, obligations, read_in, unphased};
 use crate::plain_test;
 
-/// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
-const PACKAGE: &str = "experiment-files";
 /// The first part of the names of their pins.
 const MODULE: &str = "experiment";
 /// The default number of seeds. Runs of executables are slow, so it is lower than that of tests.
@@ -120,7 +119,7 @@ fn replay() -> Option<Replay> {
 fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl {
     let file = tumult_runner::text::shell_words([shown]);
     TestDecl {
-        package: format!("{PACKAGE} --file {file}").leak(),
+        package: format!("{PACKAGE_OF_FILES} --file {file}").leak(),
         module: MODULE,
         name: name(&definition.title).leak(),
         file: shown.to_owned().leak(),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU16;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
-use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use tumult_runner::command::Servers;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 
@@ -27,23 +27,6 @@ const SETTABLE: [&str; 5] = ["migrations", "migrate", "sql", "locale", "executab
 /// The keys of a server.
 type Table = Map<String, Value>;
 
-/// The servers that cargo-tumult asks for.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Wanted {
-    /// The values of `--server`, `--server-set` and `--server-fault`.
-    options: Vec<String>,
-    #[serde(default)]
-    settings: Vec<String>,
-    faults: Vec<String>,
-    /// The stored tables, and the manifest that has them.
-    servers: Vec<Table>,
-    machines: Vec<Value>,
-    manifest: Option<PathBuf>,
-    /// The experiment file that takes the place of all these servers and machines.
-    pub(crate) deployment: Option<PathBuf>,
-}
-
 /// The checked servers and machines.
 #[derive(Debug)]
 pub(crate) struct TestServers {
@@ -58,18 +41,18 @@ pub(crate) struct TestServers {
 
 impl TestServers {
     /// Checks the settings, and finds their real files. A fault can also name the `tested` machine.
-    pub(crate) fn new(wanted: &Wanted, tested: &'static str) -> Result<Self, String> {
+    pub(crate) fn new(wanted: &Servers, tested: &'static str) -> Result<Self, String> {
         if let Some(file) = &wanted.deployment {
             return Self::of_deployment(file, wanted, tested);
         }
-        if let ([fault, ..], [], [], []) = (&*wanted.faults, &*wanted.options, &*wanted.servers, &*wanted.machines) {
+        if let ([fault, ..], [], [], []) = (&*wanted.faults, &*wanted.options, &*wanted.stored, &*wanted.machines) {
             return Err(format!("the server fault `{fault}` has no server; add one with `--server`"));
         }
         let origin = wanted
             .manifest
             .as_ref()
             .map_or_else(|| "`--server`, `--server-set` or `--server-fault`".into(), |it| it.display().to_string());
-        let (tables, url_parts) = wanted.tables()?;
+        let (tables, url_parts) = tables(wanted)?;
         let keys = json!({
             "title": "servers",
             "servers": tables,
@@ -103,7 +86,7 @@ impl TestServers {
     }
 
     /// Reads an experiment file, whose clients and searches the test replaces.
-    fn of_deployment(file: &Path, wanted: &Wanted, tested: &'static str) -> Result<Self, String> {
+    fn of_deployment(file: &Path, wanted: &Servers, tested: &'static str) -> Result<Self, String> {
         if !wanted.options.is_empty() || !wanted.settings.is_empty() {
             let file = file.display();
             return Err(format!(
@@ -210,35 +193,29 @@ fn local_port(server: &Server) -> u16 {
     server.port.map_or(server.kind.port(), u16::from)
 }
 
-impl Wanted {
-    /// Returns the keys and the URL parts of each server. An option changes the stored server of its kind, or adds one.
-    fn tables(&self) -> Result<(Vec<Table>, Vec<ClientParts>), String> {
-        let mut all = self.servers.clone();
-        let mut url_parts = vec![ClientParts::default(); all.len()];
-        for option in &self.options {
-            let url = ServerUrl::parse(option)?;
-            let index = self.servers.iter().position(|stored| url.matches(stored)).unwrap_or(all.len());
-            if index == all.len() {
-                all.push(Table::new());
-                url_parts.push(ClientParts::default());
-            }
-            url.set_keys(&mut all[index]);
-            url_parts[index] = url.for_clients;
+/// Returns the keys and the URL parts of each server. An option changes the stored server of its kind, or adds one.
+fn tables(wanted: &Servers) -> Result<(Vec<Table>, Vec<ClientParts>), String> {
+    let mut all = wanted.stored.clone();
+    let mut url_parts = vec![ClientParts::default(); all.len()];
+    for option in &wanted.options {
+        let url = ServerUrl::parse(option)?;
+        let index = wanted.stored.iter().position(|stored| url.matches(stored)).unwrap_or(all.len());
+        if index == all.len() {
+            all.push(Table::new());
+            url_parts.push(ClientParts::default());
         }
-        let mut kinds = vec![];
-        for table in &mut all {
-            let kind = table.get("kind").and_then(Value::as_str).unwrap_or_default().to_owned();
-            let earlier = kinds.iter().filter(|it| **it == kind).count();
-            table.entry("name").or_insert(if earlier == 0 {
-                json!(kind)
-            } else {
-                json!(format!("{kind}{}", earlier + 1))
-            });
-            kinds.push(kind);
-        }
-        self.settings.iter().try_for_each(|setting| set(&mut all, setting))?;
-        Ok((all, url_parts))
+        url.set_keys(&mut all[index]);
+        url_parts[index] = url.for_clients;
     }
+    let mut kinds = vec![];
+    for table in &mut all {
+        let kind = table.get("kind").and_then(Value::as_str).unwrap_or_default().to_owned();
+        let earlier = kinds.iter().filter(|it| **it == kind).count();
+        table.entry("name").or_insert(if earlier == 0 { json!(kind) } else { json!(format!("{kind}{}", earlier + 1)) });
+        kinds.push(kind);
+    }
+    wanted.settings.iter().try_for_each(|setting| set(&mut all, setting))?;
+    Ok((all, url_parts))
 }
 
 /// Applies a value of `--server-set`.

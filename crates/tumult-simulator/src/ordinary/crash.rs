@@ -11,21 +11,22 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 use std::time::Duration;
 
-use serde::Deserialize;
 use tumult_base::judge::Obligation;
 use tumult_base::{Effect, ProcessId};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::world::World;
+use tumult_runner::command::{CrashSearch, Request};
 use tumult_runner::search::{CauseOptions, search_causes};
 use tumult_runtime::runtime::{self, Factory};
 use tumult_scenario::sim::{SimInternals as _, write_file};
 use tumult_sim::disk::{DiskChange, DiskConfig, DiskModel};
-use tumult_sim::process::{self, Command, OrdinaryMachine, ProcessFunction};
+use tumult_sim::process::{self, Command, ProcessFunction};
 use tumult_sim::{Cause, Sim};
 
 use super::changes::Changes;
-use super::request::Request;
-use crate::programs;
+use super::request::declaration;
+use super::simulation;
+use crate::programs::{self, Needs};
 
 /// The only process of a run.
 const MACHINE: ProcessId = ProcessId(0);
@@ -43,18 +44,6 @@ const AFTER_END: Duration = Duration::from_nanos(2);
 /// Number of lines of a failing stage that are shown, and of characters in each.
 const LINES_MAX: usize = 6;
 const LINE_LEN_MAX: usize = 200;
-
-/// The scripts and the options of the search.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Search {
-    setup: Option<String>,
-    check: String,
-    /// Maximum number of states at a point.
-    states: u32,
-    twice: bool,
-    errors: bool,
-}
 
 /// The commands of all stages.
 #[derive(Clone)]
@@ -85,12 +74,16 @@ struct Boots {
 }
 
 /// Runs the search, prints its result, and returns whether it has passed; `None` if it is incomplete.
-pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachine) -> Result<Option<bool>, String> {
-    let commands = Commands::of(search, request);
+pub(super) fn search(
+    search: &CrashSearch,
+    request: &Request,
+    machine: &simulation::Machine,
+) -> Result<Option<bool>, String> {
+    let commands = Commands::of(search, request, &machine.needs);
     let test = |sim: &mut Sim| {
         let boots = Rc::new(Boots::default());
         let process = sim.process("machine", Machine(commands.clone(), Rc::clone(&boots)));
-        super::simulation::set_up(sim, process, request, machine);
+        simulation::set_up(sim, process, request, &machine.ordinary);
         sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
         sim.inner().with_ledger(|ledger| ledger.add(request.ledger()));
@@ -111,7 +104,7 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
     };
     let options = CauseOptions { twice: search.twice, errors: search.errors };
     // The library reports invalid pinned runs by a panic.
-    let run = std::panic::AssertUnwindSafe(|| search_causes(request.declaration(), search.states, options, &test));
+    let run = std::panic::AssertUnwindSafe(|| search_causes(declaration(request), search.states, options, &test));
     std::panic::catch_unwind(run).map_err(|_| "the search could not start")?
 }
 
@@ -133,7 +126,7 @@ fn compares_nothing(check: &str) -> bool {
 }
 
 impl Commands {
-    fn of(search: &Search, request: &Request) -> Self {
+    fn of(search: &CrashSearch, request: &Request, needs: &Needs) -> Self {
         // The scripts find the same programs as the user's shell.
         let given = request.variables.iter().rfind(|(name, _)| name == "PATH");
         let folders = given.map_or_else(programs::users_path, |(_, path)| std::env::split_paths(path).collect());
@@ -148,7 +141,7 @@ impl Commands {
         let variables = format!("read -r STATUS <{STATUS}; export STATUS PRINTED={PRINTED}; ");
         Self {
             setup: search.setup.as_ref().map(|setup| complete(shell("setup", "", setup))),
-            program: complete(request.needs.apply(process::command(&request.program)).args(&request.arguments)),
+            program: complete(needs.apply(process::command(&request.program)).args(&request.arguments)),
             check: complete(shell("check", &variables, &search.check)),
         }
     }
@@ -227,7 +220,7 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn run(mut self, search: &Search) {
+    fn run(mut self, search: &CrashSearch) {
         // In /run, only the files that precede the first boot survive a second power loss.
         for path in [PRINTED, STATUS] {
             self.change(|world| write_file(world, MACHINE, path, &[]).expect("the disk has no fault yet"));

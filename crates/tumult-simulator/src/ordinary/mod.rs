@@ -25,6 +25,7 @@ use std::time::Duration;
 use tumult_base::Variation;
 use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_runner::command::{Ended, Request};
 use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, Workers, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
@@ -33,10 +34,9 @@ use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Sim};
 
-use crate::Ended;
 use crate::experiment_file::test_servers::option_for;
 use native::Native;
-use request::Request;
+use request::declaration;
 pub(crate) use series::run;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
@@ -62,18 +62,20 @@ struct Judged {
 /// Runs the test of a request.
 fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &Workers) -> Result<Ended, String> {
     let test = |sim: &mut Sim| simulation::run(sim, request, machine);
+    let json: Option<String> =
+        request.shares_servers.then(|| serde_json::to_string(request).expect("the request was read from JSON"));
     let settings = Settings {
         vary: &|seed| variations::draw(seed, request),
         is_final: &|census| {
             census.failures().find_map(why_not_started).is_some() || request.may_instrument && computes_too_long(census)
         },
         shows_output: request.shows_output,
-        excuses_timeouts: request.servers.is_some() && !request.denies_slow_threads,
+        excuses_timeouts: request.has_servers() && !request.denies_slow_threads,
         workers,
-        selected_test: request.shares_servers.then_some(&request.json),
+        selected_test: json.as_deref(),
     };
     // The library reports invalid pinned runs by a panic.
-    let take = || Census::take(request.declaration(), &test, settings);
+    let take = || Census::take(declaration(request), &test, settings);
     let mut census = std::panic::catch_unwind(AssertUnwindSafe(take)).map_err(|_| "the test could not start")?;
     if let Some(message) = census.failures().find_map(why_not_started) {
         return Err(message.to_owned());
@@ -90,7 +92,7 @@ fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &
     if let Some(variable) = census.other_search() {
         return Err(crate::other_search(variable, if request.is_test { "a plain test" } else { "`exec`" }));
     }
-    if census.wants_requests() && request.servers.is_none() && !request.is_test {
+    if census.wants_requests() && !request.has_servers() && !request.is_test {
         return Err("this search disturbs the requests to a test's servers; add `--server` or `--deployment`".into());
     }
     if let Some(finding) = census.search_requests() {
@@ -239,7 +241,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 let mut judged = with_report(census, finding, examined);
                 if let Some(section) = comparison {
                     judged.report.get_or_insert_default().sections.push(section);
-                } else if finding == Finding::Failing && request.is_test && request.servers.is_none() {
+                } else if finding == Finding::Failing && request.is_test && !request.has_servers() {
                     judged.reason.insert_str(0, "(not run outside the simulation) ");
                 }
                 return Ok(judged);

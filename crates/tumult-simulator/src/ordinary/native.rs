@@ -5,9 +5,8 @@ use std::io::{self, Read as _, Seek as _};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
+use tumult_runner::command::Request;
 use tumult_runner::sections::{Label, Section};
-
-use super::request::Request;
 
 /// Maximum number of lines of output in a report.
 const LINES_MAX: usize = 20;

@@ -1,9 +1,8 @@
 //! Recognizes a test that is a simulation itself. The library ends it with a special code, which any test could use.
 
+use tumult_runner::command::Request;
 use tumult_runner::search::census::{Census, NESTED_EXIT_CODE, SIMULATED};
 use tumult_sim::Cause;
-
-use super::request::Request;
 
 /// Returns whether each seed has ended with that code, and the binary contains the library.
 pub(super) fn is_simulation(census: &Census<'_>, request: &Request) -> bool {

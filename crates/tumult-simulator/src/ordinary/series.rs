@@ -4,11 +4,12 @@
 
 use std::io::Write as _;
 
-use tumult_runner::search::census::{AWAITS_REQUEST, Workers};
+use tumult_runner::command::{AWAITS_REQUEST, Ended, Request};
+use tumult_runner::search::census::Workers;
 
-use super::request::Request;
+use super::request::resolve;
 use super::{crash, run_test, simulation};
-use crate::Ended;
+use crate::programs::Needs;
 
 /// Runs the test of a request, and those that follow on standard input. Reports of failures go to standard error.
 ///
@@ -16,11 +17,12 @@ use crate::Ended;
 /// Returns the message for an invalid request, and for a test that could not start.
 pub(crate) fn run(first: &str) -> Result<Ended, String> {
     tumult_interpose::simulate_only_executables();
-    let mut request = Request::parse(first)?.resolved()?;
-    let machine = &*Box::leak(Box::new(simulation::machine(&request)?));
+    let mut request = Request::parse(first)?;
+    let needs: Needs = resolve(&mut request)?;
+    let machine = &*Box::leak(Box::new(simulation::machine(&request, needs)?));
     machine.hide_secrets(&request);
     if let Some(search) = &request.crash {
-        return crash::search(search, &request, &machine.ordinary).map(|it| it.map_or(Ended::Incomplete, Ended::from));
+        return crash::search(search, &request, machine).map(|it| it.map_or(Ended::Incomplete, Ended::from));
     }
     crate::plain_test::announce(request.must_pass, request.has_deployment());
     let workers = Workers::default();

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use tumult_base::Variation;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_runner::command::Request;
 use tumult_runner::search::census::{SCANS, SIMULATED};
 use tumult_runtime::runtime::harness::Harness;
 use tumult_sim::fault::FaultKind;
@@ -12,11 +13,12 @@ use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
 use super::INSTEAD_OF_DOCKER;
-use super::request::Request;
+use super::request::declaration;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
 use crate::experiment_file::test_servers::{TestServers, option_for};
 use crate::plain_test;
+use crate::programs::Needs;
 use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 use tumult_scenario::sim::SimInternals as _;
@@ -28,6 +30,8 @@ const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measure
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) ordinary: OrdinaryMachine,
+    /// The real files that the program needs. A test has none.
+    pub(super) needs: Needs,
     servers: Option<TestServers>,
     /// The real paths that can be read, but not changed.
     readable: Vec<PathBuf>,
@@ -42,18 +46,19 @@ impl Machine {
     pub(super) fn hide_secrets(&self, request: &Request) {
         let mut secrets = self.servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
         secrets.values.extend_from_slice(&request.secrets);
-        secrets.hide(request.declaration());
+        secrets.hide(declaration(request));
     }
 }
 
 /// Returns the machine of the request.
-pub(super) fn machine(request: &Request) -> Result<Machine, String> {
+pub(super) fn machine(request: &Request, needs: Needs) -> Result<Machine, String> {
     let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
     let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
     let Tools { readable, variables } =
         cargo.map(|(_, path)| Tools::beside(path.as_ref(), &request.directory, scans.as_deref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
-    let servers = request.servers.as_ref().map(|it| TestServers::new(it, request.machine_name())).transpose()?;
+    let servers =
+        request.has_servers().then(|| TestServers::new(&request.servers, request.machine_name())).transpose()?;
     let addresses = servers.iter().flat_map(|it| it.variables.clone());
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };
@@ -69,6 +74,7 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
         .faults(faults.map_err(|error| error.to_string())?);
     Ok(Machine {
         ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder),
+        needs,
         servers,
         readable,
         scans,
@@ -87,7 +93,7 @@ fn select(sim: &Sim, request: &Request, machine: &Machine) -> process::Command {
     let mut command = if request.must_fail {
         process::command("/bin/sh").args(["-c", r#"! "$0""#]).arg(&request.program)
     } else {
-        request.needs.apply(process::command(&request.program)).args(&request.arguments)
+        machine.needs.apply(process::command(&request.program)).args(&request.arguments)
     };
     let names = request.group.iter().map(|member| &member.name).chain(&request.earlier);
     let mut names: Vec<String> = names.filter(|name| chosen.contains(&variations::of_test(name))).cloned().collect();
@@ -193,7 +199,7 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
         ledger.meet(Obligation::Contacts, "", 1);
     }
     // Most suites also have tests that need no server, so the command judges all of them together.
-    if request.servers.is_some() && !request.is_test {
+    if request.has_servers() && !request.is_test {
         let why = || "the program never connected to a server; check the variable or the address that it uses".into();
         ledger.record(Obligation::Check, "--server", !contacts.entries().is_empty(), &why);
     }

@@ -1,9 +1,7 @@
 //! Divides the seeds of a test among the things that vary between real runs.
 
-use serde::Deserialize;
 use tumult_base::{Key, Seed, Stream, Variation, stable_hash};
-
-use super::request::{Member, Request};
+use tumult_runner::command::{Member, Request, VariationKind as Kind};
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
@@ -13,17 +11,6 @@ const STALLS_MS: [u64; 2] = [256, 4096];
 const TEST_THREADS: [u64; 6] = [1, 2, 4, 8, 16, 64];
 /// A stress test is in its group for one of this many seeds. All of them together would exceed the limit of real time.
 const STRESS_ODDS: u64 = 5;
-
-/// The values of `--vary`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Kind {
-    Tests,
-    Clock,
-    Directories,
-    Atomics,
-    SlowThreads,
-}
 
 /// Returns the variations of a seed. Leaving one kind out changes no other.
 pub(super) fn draw(seed: Seed, request: &Request) -> Vec<Variation> {

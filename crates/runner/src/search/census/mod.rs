@@ -22,9 +22,6 @@ pub const CRATE: &str = "ordinary-test";
 /// The folder among the artifacts in which the runs of one command share the results of searches in code.
 pub const SCANS: &str = ".scans";
 
-/// The simulator prints this and the exit code of a test, if it can run another one. It escapes all other control characters.
-pub const AWAITS_REQUEST: &str = "\u{4}exit ";
-
 /// Describes a failure in one line. Many assertions have the same first line, so the place of a panic comes before it.
 pub fn headline(failure: &Failure) -> String {
     let text = match &failure.cause {
