@@ -32,7 +32,7 @@ impl Errno {
     pub(super) fn forces_fallback(number: c_int, what: String) -> Self {
         let program = me().and_then(|me| me.process.program_name());
         let used = program.map_or_else(|| what.clone(), |program| format!("{what} in `{program}`"));
-        runtime::current().executables.borrow_mut().fallbacks.insert(used);
+        runtime::current().executables.borrow_mut().file_use.fallbacks.insert(used);
         Self::refused(number, what)
     }
 }

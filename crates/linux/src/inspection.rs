@@ -50,8 +50,8 @@ pub fn note_file(path: &str) {
     let Some(me) = me() else { return };
     let mut all = runtime::current().executables.borrow_mut();
     all.add_file(me.process.id, path);
-    if me.process.is_first() && !all.launched.contains(&me.process.id) {
-        all.launched.push(me.process.id);
+    if me.process.is_first() && !all.processes.launched.contains(&me.process.id) {
+        all.processes.launched.push(me.process.id);
     }
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
         && let Some(programs) = &*runtime::current().programs.borrow()
     {
         let commands = programs.children(me.process.id).into_iter().map(|(_, command)| command).collect();
-        runtime::current().executables.borrow_mut().orphans = commands;
+        runtime::current().executables.borrow_mut().processes.orphans = commands;
     }
     if me.process.remote.is_some() && is_notable {
         me.process.flush_streams();
@@ -140,7 +140,7 @@ impl LongWait {
             && me.process.is_first()
             && !crate::steps::serves_test(me.process.id))
         .then(|| {
-            runtime::current().executables.borrow_mut().long_waits_begun += 1;
+            runtime::current().executables.borrow_mut().counters.long_waits_begun += 1;
             Self
         })
     }
@@ -148,7 +148,7 @@ impl LongWait {
 
 impl Drop for LongWait {
     fn drop(&mut self) {
-        runtime::try_current().inspect(|run| run.executables.borrow_mut().long_waits_ended += 1);
+        runtime::try_current().inspect(|run| run.executables.borrow_mut().counters.long_waits_ended += 1);
     }
 }
 
@@ -172,7 +172,7 @@ pub(crate) fn note_line(process: ProcessId, line: &[u8]) {
 /// of a test closes the channels and sockets of its threads, whose panics must not replace the cause.
 fn follows_panic_of_test(me: &Thread, now: Time) -> bool {
     let window = runtime::current().executables.borrow().panic_window(Duration::from_millis(1));
-    let last = &mut runtime::current().executables.borrow_mut().test_panicked_at;
+    let last = &mut runtime::current().executables.borrow_mut().tested.panicked_at;
     match me.number {
         _ if me.machine().ordinary.is_none() || !me.process.is_first() => false,
         0 => false,

@@ -205,7 +205,7 @@ pub fn import_working_directory(run: &Run, process: ProcessId) {
 pub(crate) fn vary_order(path: &str, entries: &mut [Entry]) {
     note_use(path, PathUse::Listing);
     steps::note(|| (entries.len() > 1).then(|| Act::Lists(path.to_owned())));
-    for variation in &runtime::current().executables.borrow().variations {
+    for variation in &runtime::current().executables.borrow().setup.variations {
         if let Variation::DirectoryOrder(salt) = variation {
             let key = Key::root(Seed(*salt));
             entries.sort_by_cached_key(|entry| key.child(&entry.name).counter().draw(0, 0));
@@ -215,14 +215,14 @@ pub(crate) fn vary_order(path: &str, entries: &mut [Entry]) {
 
 /// Notes the use of a path, if the test collects them.
 pub(crate) fn note_use(path: &str, how: PathUse) {
-    if let Some(paths) = &mut runtime::current().executables.borrow_mut().used_paths {
+    if let Some(paths) = &mut runtime::current().executables.borrow_mut().file_use.used_paths {
         paths.insert((canonical(path), how));
     }
 }
 
 /// Notes how a file is opened for the first time.
 pub(crate) fn note_open(path: &str, truncates: bool) {
-    if let Some(paths) = &mut runtime::current().executables.borrow_mut().used_paths
+    if let Some(paths) = &mut runtime::current().executables.borrow_mut().file_use.used_paths
         && !paths.contains(&(canonical(path), PathUse::FirstOpen { truncates: !truncates }))
     {
         paths.insert((canonical(path), PathUse::FirstOpen { truncates }));

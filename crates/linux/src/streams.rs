@@ -78,7 +78,7 @@ impl Object for Output {
     }
     fn write(&self, _me: &Thread, from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         let executables = &runtime::current().executables;
-        if self.stream == 1 && executables.borrow().tested == Some(self.process) {
+        if self.stream == 1 && executables.borrow().tested.process == Some(self.process) {
             executables.borrow_mut().test.add_write(runtime::with(|w| w.now()), from);
         }
         for piece in from.split_inclusive(|byte| *byte == b'\n') {

@@ -49,7 +49,7 @@ fn end(me: &Thread, exit: Exit, how: String) -> ! {
 /// Fails the run, unless the client is a plain test that may fail.
 fn fail_client(process: ProcessId, how: String) {
     let run = runtime::current();
-    if run.executables.borrow().tested == Some(process) {
+    if run.executables.borrow().tested.process == Some(process) {
         let test = &mut run.executables.borrow_mut().test;
         test.exit = Some(how.clone());
         if test.may_fail {

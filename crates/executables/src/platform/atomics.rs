@@ -69,7 +69,7 @@ impl Thread {
         let mut state = image.breakpoints.borrow_mut();
         let can_switch = is_program
             && state.rounds < ROUNDS_MAX
-            && runtime::current().executables.borrow().variations.iter().any(is_due)
+            && runtime::current().executables.borrow().setup.variations.iter().any(is_due)
             && self.proxy.watches_accesses();
         state.rounds += u32::from(state.can_switch && !can_switch);
         state.can_switch = can_switch;

@@ -44,8 +44,8 @@ impl Computation {
     pub(crate) fn wait(&mut self, thread: &Thread) {
         self.ticks = 0;
         if thread.short_limit().is_some() {
-            let total = runtime::current().executables.borrow().spin_time + TICK + self.spin.time_of_proof();
-            runtime::current().executables.borrow_mut().spin_time = total;
+            let total = runtime::current().executables.borrow().counters.spin_time + TICK + self.spin.time_of_proof();
+            runtime::current().executables.borrow_mut().counters.spin_time = total;
             thread.check_limits(total, Duration::ZERO, &mut self.samples);
         }
         self.spin.waited_us = thread.proxy.spin(self.spin.waited_us);
@@ -77,8 +77,8 @@ impl Thread {
 
     fn short_limit(&self) -> Option<Duration> {
         let run = runtime::current().executables.borrow();
-        let limit = if run.is_repeated { REPEATED_LIMIT } else { SHORT_LIMIT };
-        (run.may_instrument && self.may_wait_for_others()).then_some(limit)
+        let limit = if run.setup.is_repeated { REPEATED_LIMIT } else { SHORT_LIMIT };
+        (run.setup.may_instrument && self.may_wait_for_others()).then_some(limit)
     }
 
     /// Warns of a thread that has `computed` for long, and fails the run at the limit of the watchdog. Call it after each `step`.

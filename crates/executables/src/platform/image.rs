@@ -68,7 +68,7 @@ impl Image {
             clocks,
             users: Cell::new(1),
         });
-        runtime::current().executables.borrow_mut().images.push(Rc::<Self>::downgrade(&image));
+        runtime::current().executables.borrow_mut().processes.images.push(Rc::<Self>::downgrade(&image));
         image
     }
 
@@ -103,7 +103,7 @@ impl Image {
             self.tracee.kill();
             self.clocks.take();
             if let Some(run) = runtime::try_current() {
-                run.executables.borrow_mut().images.retain(|image| !std::ptr::addr_eq(image.as_ptr(), self));
+                run.executables.borrow_mut().processes.images.retain(|image| !std::ptr::addr_eq(image.as_ptr(), self));
             }
         }
     }

@@ -10,7 +10,7 @@ use crate::real_files::Stamp;
 
 /// Returns the result of a `kind` of search in this version of a file. It is shared if the run has a folder for that.
 pub(crate) fn shared(kind: &str, version: Stamp, search: impl FnOnce() -> Vec<usize>) -> Vec<usize> {
-    let Some(folder) = runtime::current().executables.borrow().scans.clone() else { return search() };
+    let Some(folder) = runtime::current().executables.borrow().setup.scans.clone() else { return search() };
     read_or_write(&folder.join(format!("{kind}-{:x}", stable_hash(format!("{version:?}").as_bytes()))), search)
 }
 

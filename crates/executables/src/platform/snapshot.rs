@@ -59,7 +59,7 @@ struct State {
 
 impl State {
     fn of_run() -> io::Result<Self> {
-        let (files, images) = (SharedFile::all()?, runtime::current().executables.borrow().images.clone());
+        let (files, images) = (SharedFile::all()?, runtime::current().executables.borrow().processes.images.clone());
         let images = images.iter().filter_map(|image| image.upgrade()?.downcast::<Image>().ok());
         let processes = images.map(|image| Process::examine(image, &files)).collect::<io::Result<_>>()?;
         Ok(Self { processes, files, copies: vec![], is_outdated: false })

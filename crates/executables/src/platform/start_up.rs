@@ -50,7 +50,7 @@ impl Thread {
     /// Begins the start-up of the `program` that this thread is about to run, if the run has one.
     pub(crate) fn begin_start_up(&self, program: &Program) -> io::Result<()> {
         let (image, run) = (self.process.image(), runtime::current().executables.borrow());
-        if run.loading != Some(Loading::Begun) || !self.proxy.is_ordinary_program() {
+        if run.setup.loading != Some(Loading::Begun) || !self.proxy.is_ordinary_program() {
             return Ok(());
         }
         let [base, entry, random] =

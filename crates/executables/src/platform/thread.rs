@@ -54,7 +54,7 @@ impl Thread {
         self.start_handlers(None);
         let mut work = None;
         while let Some(number) = self.run_until_call(&mut work).unwrap_or_else(|error| self.lose_control(&error)) {
-            runtime::current().executables.borrow_mut().calls += u64::from(self.proxy.is_ordinary_program());
+            runtime::current().executables.borrow_mut().counters.calls += u64::from(self.proxy.is_ordinary_program());
             let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
             let result = self.system_call(number, [rdi, rsi, rdx, r10, r8, r9].map(|argument| argument as usize));
             self.update(|registers| registers.rax = result.unwrap_or_else(|error| -error as usize) as u64);
@@ -131,7 +131,8 @@ impl Thread {
         }
         loop {
             let stop = self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))?;
-            runtime::current().executables.borrow_mut().cost += if matches!(stop, Stop::Tick) { TICK } else { STOP };
+            runtime::current().executables.borrow_mut().counters.cost +=
+                if matches!(stop, Stop::Tick) { TICK } else { STOP };
             overdue::on_stop(self, &stop);
             if matches!(stop, Stop::Call(instrumentation::CALL)) && self.on_edge() {
                 continue;

@@ -223,7 +223,7 @@ impl Clocks {
         let ticks = (999_999_999 - wall.nanoseconds.max(monotonic.nanoseconds)).checked_div(tick_ns);
         let limit = ticks.unwrap_or(i64::MAX).min(now.reads.into()).cast_unsigned();
         // Only a system call shows the line that reads a clock, and ends the start-up of an ordinary program.
-        let is_loading = runtime::current().executables.borrow().loading.is_some();
+        let is_loading = runtime::current().executables.borrow().setup.loading.is_some();
         let limit = if is_loading || tumult_linux::steps::are_wanted() { 0 } else { limit };
         let before = Readings { wall, monotonic, limit, tick_ns, tick_us: tick_ns / 1_000 };
         // SAFETY: the page is mapped until `self` is dropped, and the processes that share it are stopped.

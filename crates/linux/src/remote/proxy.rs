@@ -185,8 +185,10 @@ impl Proxy {
     /// Waits for the end of the start-up of an ordinary program, and then for a drawn time, as at any start.
     pub fn await_start(&self) {
         let executables = &runtime::current().executables;
-        executables.borrow_mut().loading = Some(Loading::Done(self.0.task()));
-        wait::until(self.0, "the end of the start-up", None, |_| executables.borrow().loading.is_none().then_some(()));
+        executables.borrow_mut().setup.loading = Some(Loading::Done(self.0.task()));
+        wait::until(self.0, "the end of the start-up", None, |_| {
+            executables.borrow().setup.loading.is_none().then_some(())
+        });
         super::delay_start(self.0);
     }
 

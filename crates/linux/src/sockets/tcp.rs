@@ -320,7 +320,7 @@ impl Socket for TcpSocket {
         let (id, port) =
             with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
         self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
-        runtime::current().executables.borrow_mut().unserved_ports.remove(&port);
+        runtime::current().executables.borrow_mut().tested.unserved_ports.remove(&port);
         self.set_state(State::Listening(id));
         self.apply()
     }

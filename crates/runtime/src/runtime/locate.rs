@@ -260,7 +260,7 @@ impl Locate for Locator {
     }
 
     fn of_output(&mut self) -> Option<u32> {
-        let line = try_current().map_or(0, |run| run.executables.borrow().output_lines);
+        let line = try_current().map_or(0, |run| run.executables.borrow().counters.output_lines);
         if self.skipped_output.contains(&line) { None } else { self.here() }
     }
 

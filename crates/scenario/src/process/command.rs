@@ -234,7 +234,12 @@ impl ProcessFunction<ExitStatus> for Command {
 
 fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory {
     super::require_executables();
-    tumult_runtime::runtime::current().executables.borrow_mut().inputs.extend_from_slice(&invocation.read_only);
+    tumult_runtime::runtime::current()
+        .executables
+        .borrow_mut()
+        .file_use
+        .inputs
+        .extend_from_slice(&invocation.read_only);
     let executable = Executable::find(invocation).or_panic();
     linux::check().or_panic();
     Rc::new(move || executable.start(Rc::clone(&finished)).or_panic())

@@ -100,7 +100,8 @@ impl Sim {
         let clients =
             world.processes.iter().filter(|(id, it)| it.is_client || executables.incidents.requesters.contains(id));
         let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
-        let presets = self.extras.readers.servers().filter(|server| executables.launched.contains(&ProcessId(*server)));
+        let presets =
+            self.extras.readers.servers().filter(|server| executables.processes.launched.contains(&ProcessId(*server)));
         Observations {
             clients: clients.map(|(id, _)| id.0).collect(),
             surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),

@@ -116,7 +116,7 @@ impl Sim {
             ledger.miss(Obligation::Task, &name, &|| format!("{name} printed a traceback at {at}, before any fault"));
         }
         if let Some(line) = &incidents.empty_suite
-            && executables.tested.is_some()
+            && executables.tested.process.is_some()
         {
             record_line(ledger, Obligation::Filter, &format!("a test runner found no test: it printed `{line}`"));
         }
@@ -197,7 +197,7 @@ impl Sim {
 
     /// Returns the exits with 0 of executables that are meant to keep serving a port.
     fn quiet_exits(&self) -> Vec<Death> {
-        let launched = &self.run.executables.borrow().launched;
+        let launched = &self.run.executables.borrow().processes.launched;
         if launched.is_empty() {
             return vec![];
         }

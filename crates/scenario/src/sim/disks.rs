@@ -59,7 +59,7 @@ impl Sim {
         let is_due =
             self.config.search.wants_fingerprint && self.fault_outcomes().iter().all(|it| it.injected_at.is_some());
         let fingerprint = is_due.then(|| self.run.world.borrow_mut().disks.get_mut(process).fingerprint());
-        self.run.executables.borrow_mut().fingerprint = fingerprint;
+        self.run.executables.borrow_mut().file_use.fingerprint = fingerprint;
         is_due
     }
 

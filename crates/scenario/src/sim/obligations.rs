@@ -282,7 +282,7 @@ impl Sim {
         }
         let cuts_power =
             |it: &Outcome| it.is_met() && matches!(it.fault.what, What::PowerLoss(..) | What::PowerCycle(..));
-        for what in self.run.executables.borrow().fallbacks.iter().filter(|_| faults.iter().any(cuts_power)) {
+        for what in self.run.executables.borrow().file_use.fallbacks.iter().filter(|_| faults.iter().any(cuts_power)) {
             ledger.miss(Obligation::Call, what, &|| {
                 format!("the simulation refused {what}, so it tested a fallback that the program does not use on Linux")
             });

@@ -27,7 +27,7 @@ const GRACE: Duration = Duration::from_secs(5);
 impl Sim {
     /// Makes `process` the plain test.
     pub(super) fn declare_test(&mut self, process: Process) {
-        self.run.executables.borrow_mut().tested = Some(process);
+        self.run.executables.borrow_mut().tested.process = Some(process);
         self.spare(process);
     }
 
@@ -35,7 +35,7 @@ impl Sim {
     pub(super) fn await_test(&mut self, timeout: Option<Duration>) {
         self.start();
         let run = Rc::clone(&self.run);
-        let Some(test) = run.executables.borrow().tested.filter(|_| !self.has_failed()) else { return };
+        let Some(test) = run.executables.borrow().tested.process.filter(|_| !self.has_failed()) else { return };
         let limit = run.world.borrow().processes.get(test).since + timeout.unwrap_or(LONG_WAITS.end);
         let (mut hangs, can_skip_rest) = (self.hang_detector(test), self.recovery_detector(test));
         let is_waiting = || run.world.borrow().clients_left > 0 && !run.failed.get();
@@ -62,14 +62,16 @@ impl Sim {
         let (mut wake_ups, mut last, mut polls) = (0, Time::ZERO, None);
         move || {
             let (world, waits) = (run.world.borrow(), run.executables.borrow());
-            let sleeps = waits.long_waits_begun > waits.long_waits_ended;
+            let sleeps = waits.counters.long_waits_begun > waits.counters.long_waits_ended;
             if has_servers && polls.replace(world.processes.get(test).polls) == polls {
                 return !sleeps && world.processes.get(test).is_alive() && world.now() > last + FREE_TIME;
             }
             let idle = world.now().saturating_since(std::mem::replace(&mut last, world.now()));
             // A long wait counts once, whatever other threads do meanwhile.
             wake_ups += u64::from(idle >= IDLE_MIN && !sleeps);
-            limits.iter().any(|(time, count)| last.since_start() > *time && wake_ups + waits.long_waits_ended > *count)
+            limits
+                .iter()
+                .any(|(time, count)| last.since_start() > *time && wake_ups + waits.counters.long_waits_ended > *count)
         }
     }
 

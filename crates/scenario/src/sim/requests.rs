@@ -105,7 +105,7 @@ impl Sim {
         let (fault, disturbed) =
             injector.disturbance().map(|(fault, request)| (injector.outcomes()[fault].clone(), request)).unzip();
         // Without phases, the faults are lifted only when the plain test has ended, however long they delay it.
-        let has_fixed_end = begins_with_triggers || self.run.executables.borrow().tested.is_none();
+        let has_fixed_end = begins_with_triggers || self.run.executables.borrow().tested.process.is_none();
         let ends_at = end.map(|(at, ..)| at).filter(|_| has_fixed_end);
         Listing {
             exchanges,

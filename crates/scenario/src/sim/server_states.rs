@@ -25,7 +25,7 @@ impl Sim {
     /// Describes the servers, if the run finds source lines. The failure of a hang lists all threads itself.
     pub(super) fn server_states(&self, failure: &Failure) -> ServerStates {
         let mut states = ServerStates::default();
-        let mut servers = self.run.executables.borrow().launched.clone();
+        let mut servers = self.run.executables.borrow().processes.launched.clone();
         servers.retain(|process| !self.run.world.borrow().processes.get(*process).is_client);
         if servers.is_empty() || failure.is_hang() || !self.run.world.borrow().core.trace.locates() {
             return states;

@@ -81,7 +81,7 @@ impl Sim {
             self.snapshots.uses_seed.update(|uses| uses || world.has_test_drawn());
         }
         drop(world);
-        self.snapshots.start_cost = self.run.executables.borrow().cost;
+        self.snapshots.start_cost = self.run.executables.borrow().counters.cost;
         if self.wanted_limit().is_some_and(|limit| limit.at.is_none()) {
             self.take_snapshot(Position::STARTED);
         }
@@ -151,7 +151,7 @@ impl Sim {
     }
 
     fn real_processes(&self) -> usize {
-        self.run.executables.borrow().images.len()
+        self.run.executables.borrow().processes.images.len()
     }
 
     /// Takes the wanted snapshot now, unless it would be useless.
@@ -162,7 +162,7 @@ impl Sim {
         let Some(((wanted, room), resume)) = self.config.search.snapshot.take().zip(self.snapshots.resume) else {
             return;
         };
-        let (time, processes) = (self.run.executables.borrow().cost, self.real_processes() as u32);
+        let (time, processes) = (self.run.executables.borrow().counters.cost, self.real_processes() as u32);
         let saves_time = time >= self.snapshots.saved_time + COPY_TIME * (processes + 1);
         // The start of an executable takes longer than its copy.
         let saves_starts = at.is_none() && processes > 0 && self.snapshots.saved_time.is_zero();

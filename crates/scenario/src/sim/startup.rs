@@ -194,10 +194,10 @@ impl Sim {
     fn load(&mut self, program: Process) -> bool {
         self.share_servers();
         let run = &self.run;
-        run.executables.borrow_mut().loading = Some(Loading::Begun);
+        run.executables.borrow_mut().setup.loading = Some(Loading::Begun);
         run.world.borrow_mut().start(program);
         let mut is_done =
-            || run.executables.borrow().loading != Some(Loading::Begun) || run.world.borrow().clients_left == 0;
+            || run.executables.borrow().setup.loading != Some(Loading::Begun) || run.world.borrow().clients_left == 0;
         run_until(run, Time::MAX, Until::Condition(&mut is_done)) != Stop::Failed
     }
 

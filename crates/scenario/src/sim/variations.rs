@@ -41,8 +41,8 @@ impl Sim {
         let (mut world, mut executables) = (self.run.world.borrow_mut(), self.run.executables.borrow_mut());
         world.sites.fired.extend(chosen.iter().map(|it| it.fired()));
         executables.steps.inquiry.clone_from(&self.config.search.inquiry);
-        (executables.variations, executables.is_repeated) = (chosen, self.config.plan.is_some());
-        if let Some(Loading::Done(task)) = executables.loading.take() {
+        (executables.setup.variations, executables.setup.is_repeated) = (chosen, self.config.plan.is_some());
+        if let Some(Loading::Done(task)) = executables.setup.loading.take() {
             world.core.tasks.wake(task);
         }
     }

@@ -94,7 +94,13 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
 
 fn deaths(sim: &Sim) -> Vec<Death> {
     let executables = sim.inner().executables.borrow();
-    executables.incidents.deaths.iter().filter(|death| Some(death.process) != executables.tested).cloned().collect()
+    executables
+        .incidents
+        .deaths
+        .iter()
+        .filter(|death| Some(death.process) != executables.tested.process)
+        .cloned()
+        .collect()
 }
 
 /// Begins a violation with the crash of a machine that was still down then. The ID stays, because pins depend on it.

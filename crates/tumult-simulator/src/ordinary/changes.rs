@@ -59,5 +59,5 @@ impl Changes {
 
 /// Returns the paths that were used since the last call.
 fn take_paths(run: &Run) -> BTreeSet<(String, PathUse)> {
-    run.executables.borrow_mut().used_paths.replace(BTreeSet::new()).unwrap_or_default()
+    run.executables.borrow_mut().file_use.used_paths.replace(BTreeSet::new()).unwrap_or_default()
 }

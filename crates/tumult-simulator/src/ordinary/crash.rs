@@ -293,7 +293,7 @@ impl Run<'_> {
     /// Records the children that have ended with the program, so that the search never sees the rest of their work.
     fn record_orphans(&self) {
         let run = self.sim.inner();
-        for command in &run.executables.borrow().orphans {
+        for command in &run.executables.borrow().processes.orphans {
             let why = || {
                 format!("`{command}` was still running when the program ended, so its work was not tested; wait for it")
             };

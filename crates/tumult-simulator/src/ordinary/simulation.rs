@@ -107,7 +107,7 @@ fn select(sim: &Sim, request: &Request, machine: &Machine) -> process::Command {
     sim.inner().executables.borrow_mut().harness = Harness { tests: names, is_present };
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
-    sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();
+    sim.inner().executables.borrow_mut().setup.may_instrument = request.may_instrument && !request.is_group();
     command = machine.readable.iter().fold(command, process::Command::read_only);
     request.user.iter().fold(command, process::Command::user)
 }
@@ -125,7 +125,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &'static Machine) -> Proce
     sim.apply_variations(process);
     sim.test_properties().command = (!request.is_test).then_some(process.0);
     plain_test::note_runner(sim, &request.program, &request.arguments);
-    sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
+    sim.inner().executables.borrow_mut().setup.scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);
     }
@@ -184,17 +184,17 @@ pub(super) fn run(sim: &mut Sim, first: &Request, machine: &'static Machine) {
 /// Records servers that a run has missed or ignored, and faults that it cannot have noticed.
 fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
     let executables = sim.inner().executables.borrow();
-    for option in executables.unserved_ports.iter().filter_map(|port| option_for(*port)) {
+    for option in executables.tested.unserved_ports.iter().filter_map(|port| option_for(*port)) {
         let why =
             || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
         ledger.miss(Obligation::Connection, &option, &why);
     }
-    if executables.unserved_ports.contains(&DOCKER_PORT) {
+    if executables.tested.unserved_ports.contains(&DOCKER_PORT) {
         let why =
             || format!("it passes although it has not found Docker, so it may skip its work; {INSTEAD_OF_DOCKER}");
         ledger.miss(Obligation::Connection, "Docker", &why);
     }
-    let contacts = &executables.contacts;
+    let contacts = &executables.tested.contacts;
     if !contacts.entries().is_empty() {
         ledger.meet(Obligation::Contacts, "", 1);
     }

@@ -3,13 +3,11 @@
 //! None of them is a part of the trace.
 
 mod outcome;
+mod parts;
 
-use std::any::Any;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::ops::Range;
-use std::path::PathBuf;
-use std::rc::Weak;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -21,6 +19,7 @@ use super::requests::Requests;
 use super::steps::{Caller, Steps};
 use super::{CodeLine, Locator};
 pub use outcome::ExecutablesOutcome;
+pub use parts::{Counters, FileUse, RealProcesses, TestMachine, TestSetup};
 use tumult_base::judge::plain::STRESS_CALLS;
 use tumult_base::{ProcessId, Time, Variation, VecMap, is_outer_frame};
 use tumult_kernel::task::TaskId;
@@ -144,60 +143,26 @@ pub const DOCKER_PORT: u16 = 2375;
 /// The facts, during the run.
 #[derive(Debug, Default)]
 pub struct Executables {
+    /// The machine of an ordinary test, and its attempts to reach others.
+    pub tested: TestMachine,
+    /// The way in which this run starts an ordinary test.
+    pub setup: TestSetup,
+    /// The amount of work that the programs have done.
+    pub counters: Counters,
+    /// The real processes behind the executables.
+    pub processes: RealProcesses,
+    /// The files that the programs have read and written.
+    pub file_use: FileUse,
     /// The limit that has ended the run.
     pub limit: Option<Limit>,
-    /// The number of [long waits](LONG_WAITS) that the first two threads of executables have begun.
-    pub long_waits_begun: u64,
-    /// The number of those that have ended.
-    pub long_waits_ended: u64,
-    /// The machine of an ordinary test. Any others are its servers.
-    pub tested: Option<ProcessId>,
-    /// The course of that test.
+    /// The course of an ordinary test.
     pub test: PlainTest,
-    /// The first and the last time at which it has tried to connect to each server.
-    pub contacts: VecMap<ProcessId, (Time, Time)>,
-    /// The ports of its loopback to which it has connected, and at which nothing has listened since.
-    pub unserved_ports: BTreeSet<u16>,
-    /// The variations of an ordinary test.
-    pub variations: Vec<Variation>,
-    /// `None` after the start-up of an ordinary test, and if it has none.
-    pub loading: Option<Loading>,
-    /// Whether an ordinary test repeats a failing run.
-    pub is_repeated: bool,
     /// The tests that run in the process.
     pub harness: super::harness::Harness,
-    /// The time of the last panic of a test's own thread.
-    pub test_panicked_at: Option<Time>,
-    /// Whether an instrumented build can follow, so that a computation beside other threads has a short limit.
-    pub may_instrument: bool,
-    /// The CPU time that it has taken to notice and to prove waits in loops, roughly. It counts towards that limit.
-    pub spin_time: Duration,
-    /// Number of system calls of an ordinary test, without those of its children.
-    pub calls: u64,
-    /// An estimate of the CPU time of all executables, from the number of their stops. The load of the machine does not change it.
-    pub cost: Duration,
-    /// Number of lines that executables and other unmodified programs have printed.
-    pub output_lines: u64,
     /// The name of a thread that computes without end, and the frames in which it spends most of its time.
     pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
-    /// The real folder in which runs share the results of searches in code.
-    pub scans: Option<PathBuf>,
-    /// The fingerprint of the disk after the last fault, if the search wants it.
-    pub fingerprint: Option<u64>,
     /// The steps of the threads.
     pub steps: Steps,
-    /// The address spaces that have a real process.
-    pub images: Vec<Weak<dyn Any>>,
-    /// The machines whose first process is an executable.
-    pub launched: Vec<ProcessId>,
-    /// The real files and directories on which the run depends, besides executables and copied files.
-    pub inputs: Vec<PathBuf>,
-    /// The command lines of the children that were running when the first process of a machine last ended.
-    pub orphans: Vec<String>,
-    /// The refused ways to write files, each with its program.
-    pub fallbacks: BTreeSet<String>,
-    /// The paths that programs have used, if the test collects them.
-    pub used_paths: Option<BTreeSet<(String, PathUse)>>,
     /// The crashes and panics for the verdict.
     pub incidents: Incidents,
     /// The requests of the client that the failure names.
@@ -213,29 +178,29 @@ pub struct Executables {
 impl Executables {
     /// Returns whether a process is a server of an ordinary test.
     pub fn serves_test(&self, process: ProcessId) -> bool {
-        self.tested.is_some_and(|tested| tested != process)
+        self.tested.process.is_some_and(|tested| tested != process)
     }
 
     /// Notes that a process begins to connect to another one.
     pub fn note_contact(&mut self, from: ProcessId, to: ProcessId, now: Time) {
-        if self.tested == Some(from) && to != from {
-            self.contacts.get_or_insert(to, (now, now)).1 = now;
+        if self.tested.process == Some(from) && to != from {
+            self.tested.contacts.get_or_insert(to, (now, now)).1 = now;
         }
     }
 
     /// Notes that nothing listens at a port of the loopback to which a process connects.
     pub fn note_unserved(&mut self, process: ProcessId, port: u16) {
-        self.unserved_ports.extend((self.tested == Some(process)).then_some(port));
+        self.tested.unserved_ports.extend((self.tested.process == Some(process)).then_some(port));
     }
 
     /// Returns whether the run has a variation of this kind.
     pub fn varies(&self, kind: fn(u64) -> Variation) -> bool {
-        self.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
+        self.setup.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
     }
 
     /// Returns whether the run is one of tests, and these have made [`STRESS_CALLS`] on average.
     pub const fn is_stress_test(&self) -> bool {
-        !self.harness.tests.is_empty() && self.calls >= STRESS_CALLS * self.harness.tests.len() as u64
+        !self.harness.tests.is_empty() && self.counters.calls >= STRESS_CALLS * self.harness.tests.len() as u64
     }
 
     /// Returns the time within which one step of a panic follows another: the `usual` one, unless threads stall.
@@ -253,12 +218,12 @@ impl Executables {
 
     /// Counts a line of output, and keeps it if `process` has executables.
     pub fn add_line(&mut self, process: ProcessId, at: Time, line: &[u8]) {
-        self.output_lines += 1;
+        self.counters.output_lines += 1;
         let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
         self.incidents.add_line(process, at, &line.1);
-        if self.tested == Some(process) {
+        if self.tested.process == Some(process) {
             self.test.add_line(&line.1);
         }
         if let Some((index, left @ 1..)) = &mut self.panic

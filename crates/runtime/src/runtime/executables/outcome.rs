@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-#[cfg(doc)]
-use super::Executables;
 use super::Limit;
+#[cfg(doc)]
+use super::{Counters, Executables, FileUse, RealProcesses, TestMachine};
 use crate::runtime::plain_test::TestOutcome;
 use crate::runtime::requests::Requests;
 use crate::runtime::snapshots::Snapshot;
@@ -21,7 +21,7 @@ pub struct ExecutablesOutcome {
     pub realism: tumult_kernel::Realism,
     /// The real paths of the executables and libraries, in the order in which they were first loaded.
     pub files: Vec<String>,
-    /// The last value of [`Executables::inputs`], and the files that were copied to disks.
+    /// The last value of [`FileUse::inputs`], and the files that were copied to disks.
     pub inputs: Vec<String>,
     /// The lines that describe the crashes, if the run has failed and is recorded.
     pub crashes: Vec<String>,
@@ -37,13 +37,13 @@ pub struct ExecutablesOutcome {
     pub limit: Option<Limit>,
     /// The steps of the threads, if the run has observed them.
     pub steps: Vec<Step>,
-    /// The last value of [`Executables::calls`].
+    /// The last value of [`Counters::calls`].
     pub calls: u64,
-    /// The last value of [`Executables::unserved_ports`].
+    /// The last value of [`TestMachine::unserved_ports`].
     pub unserved_ports: BTreeSet<u16>,
-    /// The last value of [`Executables::cost`].
+    /// The last value of [`Counters::cost`].
     pub cost: Duration,
-    /// The last value of [`Executables::fingerprint`].
+    /// The last value of [`FileUse::fingerprint`].
     pub fingerprint: Option<u64>,
     /// The end of the start-up.
     pub ready_at: Time,
@@ -55,11 +55,11 @@ pub struct ExecutablesOutcome {
     pub can_share_start: bool,
     /// The snapshot that the run has taken, or the reason why it could not.
     pub snapshot: Option<Result<Snapshot, String>>,
-    /// The last value of [`Executables::output_lines`].
+    /// The last value of [`Counters::output_lines`].
     pub output_lines: u64,
     /// The last value of [`Executables::requests`].
     pub requests: Option<Requests>,
-    /// The numbers of the machines in [`Executables::launched`].
+    /// The numbers of the machines in [`RealProcesses::launched`].
     pub launched: Vec<u32>,
     /// The course of the plain test.
     pub test: TestOutcome,
