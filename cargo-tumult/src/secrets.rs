@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use tumult_runner::secrets::{LEN_MIN, places_in_urls};
+use tumult_runner::command::secrets::places_in_urls;
+use tumult_runner::secrets::LEN_MIN;
 
 use crate::error::Error;
 

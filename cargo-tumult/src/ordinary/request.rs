@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use tumult_runner::command::secrets::{in_urls, in_variable};
 use tumult_runner::command::{CrashSearch, Member, Request, VariationKind};
 use tumult_runner::search::census::CRATE;
 use tumult_runner::search::{Regressions, Replay};
-use tumult_runner::secrets::{Mask, in_urls, in_variable};
+use tumult_runner::secrets::Mask;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::args::{ALL_FAULTS, Machine, Search};

@@ -2,11 +2,6 @@
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
-#![cfg_attr(
-    not(feature = "executables"),
-    allow(dead_code, reason = "only the searches of executables use some helpers")
-)]
-
 #[cfg(feature = "command")]
 pub mod command;
 pub mod failure_modes;

@@ -1,8 +1,8 @@
 //! The judge: decides whether a test has passed, for every kind of test.
 //!
 //! Each declaration of a test creates an [`Obligation`]. A run records in a [`Ledger`] whether it met or missed each of them,
-//! ledgers add up across seeds and machines, and [`judge`] turns the sum into a [`Judgement`]. `plain` first classifies the
-//! seeds of a plain `#[test]` or a program, and [`Ledger::fails_run`] decides which events fail a single run.
+//! ledgers add up across seeds and machines, and [`judge`] turns the sum into a [`Judgement`].
+//! [`Ledger::fails_run`] decides which events fail a single run.
 //!
 //! *Must never* pass a test that has no run, or drop a missed obligation that the test has not allowed.
 
@@ -11,7 +11,6 @@ mod covered;
 mod event;
 mod ledger;
 mod obligation;
-pub mod plain;
 #[cfg(test)]
 mod tests;
 

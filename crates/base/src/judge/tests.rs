@@ -2,7 +2,6 @@
 
 use proptest::prelude::*;
 
-use super::plain::{Decision, Finding, Native, Observations, STRESS_CALLS, Tally, classify};
 use super::*;
 use crate::Seed;
 use Extent::{Part, Sample, Whole};
@@ -152,62 +151,6 @@ proptest! {
     }
 }
 
-/// Counts seeds by the first letters of their endings.
-fn tally(letters: &str) -> Tally {
-    let [passed, failed, overran, unsupported, broken, long, slow, stuck] =
-        ['p', 'f', 'o', 'u', 'b', 'l', 's', 'h'].map(|letter| letters.matches(letter).count() as u64);
-    Tally { passed, failed, overran, unsupported, broken, long, slow, stuck, calls: 0 }
-}
-
-#[test]
-fn plain_tests_are_classified_by_their_seeds_and_a_native_run() {
-    use Decision::{ByGap, BySeeds, NeedsNativeRun};
-    use Finding::{Broken, Differs, Failing, Flaky, Inconclusive, Slow, Together, Unsupported};
-    let by_gap = |usual: Finding, if_failed: Finding| [NeedsNativeRun, ByGap(usual), ByGap(usual), ByGap(if_failed)];
-    let failing = |if_passed: Decision| [NeedsNativeRun, BySeeds(Failing), if_passed, BySeeds(Failing)];
-    for (seeds, is_group, has_gap, expected) in [
-        ("p", false, false, [BySeeds(Flaky); 4]),
-        ("pf", false, false, [BySeeds(Flaky); 4]),
-        ("po", false, true, [BySeeds(Flaky); 4]),
-        ("uf", false, false, [BySeeds(Flaky); 4]),
-        ("pb", false, false, [BySeeds(Broken); 4]),
-        ("ps", false, false, [BySeeds(Slow); 4]),
-        ("psh", false, false, [BySeeds(Finding::Hang); 4]),
-        ("pfsh", false, false, [BySeeds(Flaky); 4]),
-        ("f", false, false, failing(BySeeds(Differs))),
-        ("f", false, true, failing(ByGap(Unsupported))),
-        ("o", false, true, failing(ByGap(Inconclusive))),
-        ("u", false, true, by_gap(Unsupported, Failing)),
-        ("pu", false, true, by_gap(Unsupported, Flaky)),
-        ("pl", false, true, by_gap(Inconclusive, Flaky)),
-        ("p", true, false, [BySeeds(Together); 4]),
-        ("pf", true, true, [BySeeds(Together); 4]),
-        ("b", true, false, [BySeeds(Broken); 4]),
-        ("po", true, true, by_gap(Inconclusive, Together)),
-        ("u", true, true, by_gap(Unsupported, Together)),
-    ] {
-        let decide = |native| classify(Observations { seeds: Some(tally(seeds)), is_group, has_gap, native });
-        let decisions = [Native::Available, Native::Off, Native::Passed, Native::Failed].map(decide);
-        assert_eq!(decisions, expected, "{seeds}, group: {is_group}, gap: {has_gap}");
-    }
-    let repeated = Observations { seeds: None, is_group: false, has_gap: false, native: Native::Available };
-    assert_eq!(classify(repeated), BySeeds(Finding::Repeated));
-}
-
-#[test]
-fn findings_are_revised_and_become_obligations() {
-    use Finding::{Differs, Flaky, Passed, Slow, Together, Unsupported};
-    assert_eq!([Flaky.examined(false, false), Slow.examined(true, true)], [Passed, Slow]);
-    assert_eq!([false, true].map(|needs_one| Together.examined(true, needs_one)), [Together, Flaky]);
-    assert_eq!([Differs, Together].map(|it| it.beside_good_seed(tally("f"))), [Flaky, Together]);
-    assert_eq!(Unsupported.beside_good_seed(tally("u")), Unsupported);
-    let missed = [Passed, Unsupported, Slow, Flaky, Finding::Inconclusive].map(|it| it.missed(&[Slow]));
-    assert_eq!(missed, [None, None, Some(Obligation::Run), Some(Obligation::Run), Some(Obligation::RealTime)]);
-    assert_eq!(tally("pffooobbbbul").failures(), 9);
-    let is_stress_test = |calls| Tally { calls, ..Tally::default() }.is_stress_test();
-    assert_eq!([STRESS_CALLS - 1, STRESS_CALLS].map(is_stress_test), [false, true]);
-}
-
 #[test]
 fn runs_that_end_early_keep_their_allowances_and_their_final_misses() {
     let mut ledger = Ledger::default();
@@ -249,12 +192,4 @@ fn event_fails_its_run_unless_it_is_expected_or_allowed() {
         ledger.allow(format!("{name}: db").parse().unwrap());
         assert_eq!(["db", "web"].map(|message| ledger.fails_run(event, message)), expected, "{event:?}");
     }
-}
-
-#[test]
-fn only_a_disturbed_run_makes_a_test_fragile() {
-    let findings =
-        [(true, false), (false, false), (true, true)].map(|it| plain::classify_request_search(it.0, it.1, false));
-    assert_eq!(findings, [Finding::Fragile, Finding::Flaky, Finding::Broken]);
-    assert_eq!(plain::classify_request_search(true, false, true), Finding::Hang);
 }

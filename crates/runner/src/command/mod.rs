@@ -4,6 +4,7 @@
 
 mod ended;
 mod request;
+pub mod secrets;
 mod servers;
 
 pub use ended::Ended;

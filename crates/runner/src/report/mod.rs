@@ -18,7 +18,7 @@ mod traffic;
 mod words;
 
 pub(crate) use event::{EventView, RunView};
-#[cfg(feature = "executables")]
+#[cfg(feature = "command")]
 pub(crate) use how::FileChange;
 pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};

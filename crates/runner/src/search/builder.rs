@@ -88,7 +88,7 @@ pub struct Search {
     /// The bounds of an exhaustive search.
     pub(super) bounds: Bounds,
     /// Set if a search of crash points lists all causes.
-    #[cfg(feature = "executables")]
+    #[cfg(feature = "command")]
     pub(super) causes: Option<super::CauseOptions>,
     /// Pinned runs, replayed before any seed; each with its file and line.
     pub(super) pinned: Vec<(String, Token)>,
@@ -140,7 +140,7 @@ impl Search {
             confirms: Replays::Three,
             strategy: Strategy::Seeds,
             bounds: Bounds::default(),
-            #[cfg(feature = "executables")]
+            #[cfg(feature = "command")]
             causes: None,
             pinned: vec![],
             symptoms: None,

@@ -11,7 +11,7 @@ use super::debug;
 use super::determinism::DeterminismCheck;
 use super::diagnose::{Case, Diagnosis};
 use super::environment::Check;
-use super::exhaust::{Bounds, Comparison, PLAIN_TEST, SearchKind};
+use super::exhaust::{Bounds, SearchKind};
 use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
 use super::logs::TraceOutput;
@@ -28,7 +28,6 @@ use crate::text::visible;
 use tumult_base::judge::Obligation;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
-use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
@@ -47,13 +46,8 @@ pub(super) struct RunDigest {
     pub(super) seed: Seed,
     trace: TraceHash,
     pub(super) virtual_time: Duration,
-    /// Number of system calls, if it is an ordinary test.
-    pub(super) calls: u64,
-    /// An estimate of the CPU time of its executables, and the part of it for their start-up.
-    pub(super) cost: Duration,
-    pub(super) start_cost: Duration,
-    /// Whether it is an ordinary test that has looked for Docker.
-    pub(super) seeks_docker: bool,
+    #[cfg(feature = "command")]
+    pub(super) usage: super::census::Usage,
     pub(super) failure: Option<Box<Failure>>,
     pub(super) test_failure: Option<Box<TestFailure>>,
     killed_by: Option<i32>,
@@ -74,10 +68,8 @@ impl RunDigest {
             seed: outcome.seed,
             trace: outcome.trace,
             virtual_time: outcome.ended_at.since_start(),
-            calls: outcome.executables.calls,
-            cost: outcome.executables.cost,
-            start_cost: outcome.executables.start_cost,
-            seeks_docker: outcome.executables.unserved_ports.contains(&DOCKER_PORT),
+            #[cfg(feature = "command")]
+            usage: super::census::Usage::of(&outcome.executables),
             killed_by: outcome.killed_by,
             output_lines: outcome.executables.output_lines,
             has_declared_faults: outcome.limits.has_declared,
@@ -174,7 +166,7 @@ impl Search {
             None => {}
         }
         if let Some(states) = self.bounds.crash_states {
-            #[cfg(feature = "executables")]
+            #[cfg(feature = "command")]
             if let Some(options) = self.causes {
                 return self.list_causes(states, options, runner, begun);
             }
@@ -211,8 +203,9 @@ impl Search {
     pub(super) fn runner<'a>(&self, test: Test<'a>, position: SearchPosition) -> Runner<'a> {
         let mut runner = Runner::new(test, self.config.clone(), self.jobs);
         (runner.strategy, runner.symptoms) = (self.strategy, self.symptoms);
-        if let Some(test) = PLAIN_TEST.get() {
-            runner.comparison = Some(Comparison::new(test).into());
+        #[cfg(feature = "command")]
+        if let Some(test) = super::exhaust::PLAIN_TEST.get() {
+            runner.comparison = Some(super::exhaust::Comparison::new(test).into());
             runner.config.search.must_pass |= test.must_pass;
         }
         runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);

@@ -61,7 +61,7 @@ pub use builder::Search;
 pub(crate) use claim::{Claim, Name, Owner};
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
-#[cfg(feature = "executables")]
+#[cfg(feature = "command")]
 pub use exhaust::crash_causes::{CauseOptions, search_causes, why_not_started};
 pub use found::Found;
 pub(crate) use found::PassedRun;

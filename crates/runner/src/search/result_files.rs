@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::artifacts;
-use super::census::{CausedFailure, Verdict};
+use super::census::CausedFailure;
 use super::findings::Findings;
 use super::handles::Handle;
 use super::mode::State;
@@ -116,8 +116,9 @@ pub(super) struct Extras<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) progress: Option<Progress>,
     /// Only the ordinary tests of `cargo tumult test` have one.
+    #[cfg(feature = "command")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) verdict: Option<&'a Verdict>,
+    pub(super) verdict: Option<&'a super::census::Verdict>,
     /// The report of the summary, as data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) failure: Option<&'a Report>,
@@ -178,6 +179,7 @@ impl ResultFiles {
     }
 
     /// Removes the start and the result. Errors are ignored, as the files need not exist.
+    #[cfg(feature = "command")]
     pub(super) fn remove(&self) {
         let _ = fs::remove_file(self.of_crate("started"));
         let _ = fs::remove_file(self.folder.join("summary.json"));

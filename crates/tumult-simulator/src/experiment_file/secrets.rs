@@ -1,6 +1,7 @@
 //! Collects the secrets of a test or a file, so that its results do not show them.
 
-use tumult_runner::secrets::{self, in_urls, in_variable};
+use tumult_runner::command::secrets::{in_urls, in_variable};
+use tumult_runner::secrets;
 use tumult_sim::search::TestDecl;
 
 use super::definition::Definition;

@@ -1,13 +1,15 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
 //! `series` reads each `request`, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
-//! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation. `crash`
-//! searches the crash points of a program instead of its seeds, and `changes` watches its check.
+//! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation.
+//! `classification` turns these runs into a finding. `crash` searches the crash points of a program instead of its seeds, and
+//! `changes` watches its check.
 //!
 //! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
 
 mod cargo_config;
 mod changes;
+mod classification;
 mod crash;
 mod native;
 mod nested;
@@ -23,7 +25,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use tumult_base::Variation;
-use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::command::{Ended, Request};
 use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, Workers, headline};
@@ -35,6 +36,7 @@ use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Sim};
 
 use crate::experiment_file::test_servers::option_for;
+use classification::{Decision, Observations, classify};
 use native::Native;
 use request::declaration;
 pub(crate) use series::run;
@@ -206,13 +208,16 @@ fn describes_real_machine(name: &str) -> bool {
         || name.to_ascii_uppercase().ends_with("_PROXY")
 }
 
-/// Asks the judge for the finding, makes a native run if it needs one, and writes the report.
+/// Classifies the test, makes a native run if it needs one, and writes the report.
 fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
     let (gap, is_group) = (gap(census.endings(), request), request.is_group());
     let seeds = (!census.is_repetition()).then(|| census.tally());
     // Outside the simulation, such a test would start real containers.
-    let native =
-        if request.runs_natively && !census.seeks_docker() { plain::Native::Available } else { plain::Native::Off };
+    let native = if request.runs_natively && !census.seeks_docker() {
+        classification::Native::Available
+    } else {
+        classification::Native::Off
+    };
     let (mut seen, mut comparison) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
     let mut examined = None;
     loop {
@@ -225,12 +230,13 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 let budget = census.budget_of_run().filter(|_| census.tally().overran > 0);
                 let limit = request.timeout.unwrap_or(usual.min(budget.unwrap_or(usual)));
                 let run = native::run(request, Some(limit))?;
-                seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
+                seen.native =
+                    if run.has_passed { classification::Native::Passed } else { classification::Native::Failed };
                 comparison = Some(run.section());
             }
             Decision::ByGap(finding) => {
                 let mut reason = gap.unwrap_or_default();
-                if seen.native == plain::Native::Failed && !is_group {
+                if seen.native == classification::Native::Failed && !is_group {
                     reason.insert_str(0, "the native run fails; the simulation does not support ");
                 }
                 let report = comparison.map(|section| Report { sections: vec![section], ..Report::default() });

@@ -18,7 +18,7 @@
 mod auto;
 mod bounds;
 mod caused_failure;
-#[cfg(feature = "executables")]
+#[cfg(feature = "command")]
 pub(super) mod crash_causes;
 mod crash_points;
 mod progress;

@@ -16,12 +16,14 @@ impl Isolator {
     }
 
     /// Behaves like [`allow_snapshots`](Self::allow_snapshots), but no run tests the first snapshot.
+    #[cfg(feature = "command")]
     pub(in crate::search) fn trust_snapshots(&self, budget: Bytes) {
         self.allow_snapshots(budget);
         self.snapshots().is_trusted = true;
     }
 
     /// Lets all further runs start from zero, because snapshots would save no time.
+    #[cfg(feature = "command")]
     pub(in crate::search) fn stop_snapshots(&self) {
         self.snapshots().budget = 0;
     }

@@ -12,8 +12,13 @@ mod continuation;
 /// Stand-ins for builds without snapshots.
 #[cfg(all(unix, not(answers_libc)))]
 mod continuation {
-    pub(super) use std::convert::identity as answer_if_continued;
-    pub(super) const RESUME: Option<tumult_scenario::sim::Resume> = None;
+    use tumult_scenario::sim::{Resume, RunOutcome};
+
+    pub(super) const RESUME: Option<Resume> = None;
+
+    pub(super) const fn answer_if_continued(outcome: RunOutcome) -> RunOutcome {
+        outcome
+    }
 }
 #[cfg(unix)]
 mod event_ring;

@@ -20,7 +20,6 @@ use super::steps::{Caller, Steps};
 use super::{CodeLine, Locator};
 pub use outcome::ExecutablesOutcome;
 pub use parts::{Counters, FileUse, RealProcesses, TestMachine, TestSetup};
-use tumult_base::judge::plain::STRESS_CALLS;
 use tumult_base::{ProcessId, Time, Variation, VecMap, is_outer_frame};
 use tumult_kernel::task::TaskId;
 
@@ -28,6 +27,8 @@ use tumult_kernel::task::TaskId;
 pub const PROCESSOR: &str = "/proc/cpuinfo";
 /// The time limits of waits that are no polling. A longer one stands for a wait without end.
 pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_secs(10 * 365 * 86_400);
+/// The system calls from which a plain test is a stress test. They take about half a second.
+pub const STRESS_CALLS: u64 = 20_000;
 
 /// Maximum number of different crashes. A further one replaces the last.
 const CRASHES_MAX: usize = 4;

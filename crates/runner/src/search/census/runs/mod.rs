@@ -238,10 +238,12 @@ impl<'a> Census<'a> {
 
     fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
         ending.add_to(&mut self.tally);
-        if digest.cost > LONG_RUN.max(digest.start_cost * START_UPS_MAX) || matches!(ending, Ending::Overran(_)) {
+        if digest.usage.cost > LONG_RUN.max(digest.usage.start_cost * START_UPS_MAX)
+            || matches!(ending, Ending::Overran(_))
+        {
             self.runner.isolator.stop_snapshots();
         }
-        self.tally.calls = self.tally.calls.max(digest.calls);
+        self.tally.calls = self.tally.calls.max(digest.usage.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
         if self.tally.overran > 0 {

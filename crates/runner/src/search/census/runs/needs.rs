@@ -35,7 +35,7 @@ impl Census<'_> {
         };
         let passing = self.digests.iter().filter(|(_, run)| run.failure.is_none());
         let factor = |run: &RunDigest| if has_stalls(run) { HANG_FACTOR_WITH_STALLS } else { HANG_FACTOR };
-        let needed = passing.map(|(_, run)| run.cost * factor(run)).max().unwrap_or_default();
+        let needed = passing.map(|(_, run)| run.usage.cost * factor(run)).max().unwrap_or_default();
         for (ending, (_, run)) in self.endings.iter_mut().zip(&self.digests) {
             if let Ending::Overran(limit) = ending
                 && exceeded(run).is_some_and(|patience| patience < needed)
@@ -94,7 +94,7 @@ impl Census<'_> {
 
     /// Returns whether a seed has looked for the socket or the port of Docker.
     pub fn seeks_docker(&self) -> bool {
-        self.digests.iter().any(|(_, run)| run.seeks_docker)
+        self.digests.iter().any(|(_, run)| run.usage.seeks_docker)
     }
 
     /// Repeats the first failing seed, to see what it looks for.

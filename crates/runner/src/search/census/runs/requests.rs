@@ -1,10 +1,10 @@
 //! Replaces the seeds of a census by a search of requests or races.
 
 use super::{Census, Ending, Finding};
+use crate::search::census::verdict::classify_request_search;
 use crate::search::found::Found;
 use crate::sections::Report;
 use crate::text::visible;
-use tumult_base::judge::plain::classify_request_search;
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::PlannedFaultInternals as _;

@@ -1,7 +1,7 @@
 //! Groups the failing runs of the search by their causes, and describes these.
 
-use super::comparison::{failed_test, is_duplicate};
 use super::disturbances::{Disturbance, Place};
+use super::plain_test::{failed_test, is_duplicate};
 use crate::search::exhaust::caused_failure::{are_alike, trigger_of};
 use crate::search::main_loop::RunDigest;
 use crate::search::subject::Subject;

@@ -3,51 +3,29 @@
 //! *Must never* fail a test for the injected error, unless it must pass.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
+use super::plain_test::{DUPLICATE, PlainTestSettings, REST_OF_SUITE, is_of_test};
 use super::record_omission;
-use super::retries::{CheckRetries, Control, DisturbedRun, Retry};
+use super::retries::{Control, DisturbedRun, Retry};
+use super::revision::{record_finding, repeat};
 use super::shape::main_message;
 use crate::search::census::{Ending, headline};
-use crate::search::main_loop::RunDigest;
-use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::message::{Meaning, Message, Session, Verb};
 use tumult_base::{Seed, Time, shortened};
-use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
-use tumult_scenario::requests::{Exchange, Inspection};
+use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
-/// The IDs and the titles of the checks.
-const DUPLICATE: (&str, &str) = ("DUPLICATE", "a retry must not repeat a write");
+/// The ID and the title of the check for inherited transactions.
 const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
-
-/// The ID and the title of the failure of a test that has not panicked.
-pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
-
-/// Describes the part that a run has left out if its suite has ended early.
-pub const REST_OF_SUITE: &str = "the rest of the suite, once a test has passed after the fault";
-
-/// Set if this process is a part of the command, and runs a plain test: by `test`, by `exec`, or in an experiment file.
-pub static PLAIN_TEST: OnceLock<PlainTestSettings> = OnceLock::new();
-
-/// The settings of the searches with a plain test.
-#[derive(Clone, Copy, Debug)]
-pub struct PlainTestSettings {
-    /// Checks the retries in a disturbed run.
-    pub check_retries: CheckRetries,
-    /// Whether the test must pass despite their faults.
-    pub must_pass: bool,
-    /// Whether an experiment file has declared its machines, which then get all faults.
-    pub has_deployment: bool,
-}
 
 #[derive(Debug)]
 pub(in crate::search) struct Comparison {
@@ -190,17 +168,6 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
     repeat(runner, config, None)
 }
 
-/// Makes a run that keeps its own verdict.
-pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
-    (config.search.inspection, config.search.inquiry.echo) = (inspection, None);
-    (config.search.snapshot, config.search.stop) = (None, None);
-    Runner { comparison: None, races: None, auditor: None, symptoms: None, ..runner.without_deadline() }.run_one(
-        &config,
-        false,
-        Padding::NONE,
-    )
-}
-
 /// Lets the `fault` of a run hit the request instead of the reply. Only a broken connection gives the same error then.
 fn without_request(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, fault: &PlannedFault) -> Option<Control> {
     let What::Disconnect(_) = fault.what else { return None };
@@ -219,19 +186,6 @@ fn record_retry(run: &mut RunOutcome, retry: Retry) {
         Retry::Duplicate(index, what) => Violation { index, check: DUPLICATE, what }.record(run),
         Retry::Unchecked(why) => run.ledger.miss(Obligation::Retry, &why, &|| why.clone()),
     }
-}
-
-pub(super) fn is_duplicate(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == DUPLICATE)
-}
-
-/// Returns the failure of a test, if a run has failed by nothing else.
-pub(super) fn failed_test(run: &RunDigest) -> Option<&TestFailure> {
-    run.test_failure.as_deref().filter(|_| run.failure.as_deref().is_some_and(is_of_test))
-}
-
-fn is_of_test(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Panic { .. }) || failure.invariant() == Some(FAILED_TEST.0)
 }
 
 /// Returns whether a fault has kept a reply from an executable, which then cannot know the effect of its request.
@@ -307,14 +261,6 @@ impl Violation {
         let process = Some(run.process_names[exchange.sender as usize].clone());
         let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
         record_finding(run, Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process });
-    }
-}
-
-/// Fails a run, unless it has a finding already, or allows this one.
-pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
-    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
-    if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
-        run.failure.get_or_insert(finding);
     }
 }
 

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::comparison::PLAIN_TEST;
 use super::distinct::{Moment, Request, Requests, describe};
 use super::focus::Focus;
+use super::plain_test::PLAIN_TEST;
 use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::walk::Trial;
 use crate::search::subject::Subject;

@@ -11,16 +11,19 @@
 pub(in crate::search) mod audit;
 mod cause_lines;
 mod causes;
+#[cfg_attr(not(feature = "command"), path = "no_comparison.rs")]
 mod comparison;
 mod distinct;
 mod disturbances;
 mod focus;
 mod operations;
 mod order;
+mod plain_test;
 mod races;
 mod references;
 mod remains;
 mod retries;
+mod revision;
 mod series;
 mod shape;
 mod state;
@@ -40,11 +43,11 @@ pub(in crate::search) use audit::Auditor;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
-pub use comparison::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 use distinct::{Request, Requests, is_starting};
 pub(super) use disturbances::Oracle;
 use disturbances::{Disturbance, LONG, Place, add_fault, at_requests, at_suspensions};
 pub(super) use focus::Focus;
+pub use plain_test::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 pub(in crate::search) use races::Races;
 pub(in crate::search) use remains::{HALF_STARTED, Restarts};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
@@ -140,7 +143,7 @@ impl Search {
         }
         if end == End::Failed {
             // A test that only passes on the injected error must not get the report.
-            walk.digests[1..].sort_by_key(|(_, run)| comparison::failed_test(run).map(|failure| failure.kind));
+            walk.digests[1..].sort_by_key(|(_, run)| plain_test::failed_test(run).map(|failure| failure.kind));
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)

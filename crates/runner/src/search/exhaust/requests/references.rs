@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use super::comparison::repeat;
+use super::revision::repeat;
 use crate::search::runner::Runner;
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
 

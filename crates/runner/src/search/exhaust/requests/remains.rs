@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::comparison::record_finding;
 use super::distinct::{Moment, Requests, is_starting};
 use super::disturbances::{DOWNTIME, planned};
 use super::references::{References, run_plainly, unrecorded};
+use super::revision::record_finding;
 use super::state::{Field, Source, State, gaps};
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;

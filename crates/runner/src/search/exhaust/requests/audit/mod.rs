@@ -14,8 +14,8 @@ mod tallies;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::comparison::record_finding;
 use super::references::{References, run_plainly, unrecorded};
+use super::revision::record_finding;
 use crate::search::runner::Runner;
 use effects::Laws;
 use tumult_base::judge::{Ledger, Obligation};

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::super::comparison::{FAILED_TEST, record_finding};
+use super::super::plain_test::FAILED_TEST;
 use super::super::references::{References, run_plainly, unrecorded};
+use super::super::revision::record_finding;
 use super::super::state::Source;
 use super::anomaly::{self, Anomaly, ORDERS};
 use super::is_race;

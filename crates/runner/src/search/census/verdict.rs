@@ -1,11 +1,8 @@
-//! Classifies a plain `#[test]` or a program by its seeds and, if they do not suffice, by a run outside the simulation.
+//! [`Verdict`]: the result of a plain `#[test]` or a program, which tumult-simulator classifies and the command reads.
 
 use serde::{Deserialize, Serialize};
-
-use super::Obligation;
-
-/// The system calls from which a plain test is a stress test. They take about half a second.
-pub const STRESS_CALLS: u64 = 20_000;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::executables::STRESS_CALLS;
 
 /// The classification of a plain test, in its result file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,69 +103,9 @@ impl Tally {
     }
 }
 
-/// The state of the run outside the simulation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Native {
-    /// It has not been needed yet.
-    Available,
-    /// The user has ruled it out.
-    Off,
-    /// It has passed.
-    Passed,
-    /// It has failed, or has not ended in time.
-    Failed,
-}
-
-/// Everything from which the finding follows.
-#[derive(Clone, Copy, Debug)]
-pub struct Observations {
-    /// The results of the seeds; `None` if one run was repeated instead.
-    pub seeds: Option<Tally>,
-    /// Whether several tests have run in one process.
-    pub is_group: bool,
-    /// Whether limits of the simulation can explain each seed that has not passed.
-    pub has_gap: bool,
-    /// The run outside the simulation.
-    pub native: Native,
-}
-
-/// The result of [`classify`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
-    /// The caller must run the test outside the simulation, and ask again.
-    NeedsNativeRun,
-    /// The simulated runs show this finding, unless their examination [changes it](Finding::examined).
-    BySeeds(Finding),
-    /// The simulation could not run the test to its end.
-    ByGap(Finding),
-}
-
-/// Classifies a test.
-pub fn classify(Observations { seeds, is_group, has_gap, native }: Observations) -> Decision {
-    use Decision::{ByGap, BySeeds, NeedsNativeRun};
-    let Some(seeds) = seeds else { return BySeeds(Finding::Repeated) };
-    // A hang is never "not supported".
-    let gap = if seeds.overran > 0 || seeds.long > 0 { Finding::Inconclusive } else { Finding::Unsupported };
-    match (seeds.finding(), native) {
-        (Some(finding @ (Finding::Broken | Finding::Hang | Finding::Slow)), _) => BySeeds(finding),
-        _ if is_group && (seeds.failed > 0 || !has_gap) => BySeeds(Finding::Together),
-        // Seeds that have passed can still turn out not to be deterministic.
-        (Some(_), _) if !is_group => BySeeds(Finding::Flaky),
-        (_, Native::Available) => NeedsNativeRun,
-        // The sum of several tests can exceed a limit that each of them keeps.
-        (_, Native::Failed) if is_group => ByGap(Finding::Together),
-        _ if is_group => ByGap(gap),
-        (_, Native::Passed) if has_gap => ByGap(gap),
-        (_, Native::Passed) => BySeeds(Finding::Differs),
-        _ if seeds.has_bad_seed() => BySeeds(Finding::Failing),
-        (_, Native::Off) => ByGap(gap),
-        (_, Native::Failed) => ByGap(if seeds.passed > 0 { Finding::Flaky } else { Finding::Failing }),
-    }
-}
-
 /// Classifies the failure of a request search, whose first run has passed. The failing run `is_disturbed` if it has a
 /// fault of the search, and `is_broken` if the simulator has failed.
-pub const fn classify_request_search(is_disturbed: bool, is_broken: bool, hangs: bool) -> Finding {
+pub(super) const fn classify_request_search(is_disturbed: bool, is_broken: bool, hangs: bool) -> Finding {
     match (is_disturbed, is_broken) {
         (false, _) => Finding::Flaky,
         (true, true) => Finding::Broken,
@@ -210,5 +147,39 @@ impl Finding {
             | Self::Failing
             | Self::Differs => Some(Obligation::Run),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Counts seeds by the first letters of their endings.
+    fn tally(letters: &str) -> Tally {
+        let [passed, failed, overran, unsupported, broken, long, slow, stuck] =
+            ['p', 'f', 'o', 'u', 'b', 'l', 's', 'h'].map(|letter| letters.matches(letter).count() as u64);
+        Tally { passed, failed, overran, unsupported, broken, long, slow, stuck, calls: 0 }
+    }
+
+    #[test]
+    fn findings_are_revised_and_become_obligations() {
+        use Finding::{Differs, Flaky, Passed, Slow, Together, Unsupported};
+        assert_eq!([Flaky.examined(false, false), Slow.examined(true, true)], [Passed, Slow]);
+        assert_eq!([false, true].map(|needs_one| Together.examined(true, needs_one)), [Together, Flaky]);
+        assert_eq!([Differs, Together].map(|it| it.beside_good_seed(tally("f"))), [Flaky, Together]);
+        assert_eq!(Unsupported.beside_good_seed(tally("u")), Unsupported);
+        let missed = [Passed, Unsupported, Slow, Flaky, Finding::Inconclusive].map(|it| it.missed(&[Slow]));
+        assert_eq!(missed, [None, None, Some(Obligation::Run), Some(Obligation::Run), Some(Obligation::RealTime)]);
+        assert_eq!(tally("pffooobbbbul").failures(), 9);
+        let is_stress_test = |calls| Tally { calls, ..Tally::default() }.is_stress_test();
+        assert_eq!([STRESS_CALLS - 1, STRESS_CALLS].map(is_stress_test), [false, true]);
+    }
+
+    #[test]
+    fn only_a_disturbed_run_makes_a_test_fragile() {
+        let findings =
+            [(true, false), (false, false), (true, true)].map(|it| classify_request_search(it.0, it.1, false));
+        assert_eq!(findings, [Finding::Fragile, Finding::Flaky, Finding::Broken]);
+        assert_eq!(classify_request_search(true, false, true), Finding::Hang);
     }
 }

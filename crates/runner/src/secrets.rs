@@ -4,8 +4,6 @@
 //!
 //! *Must never* change a run or its verdict, so recordings and failures keep their secrets until they are written.
 
-mod sources;
-
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -13,8 +11,6 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use serde_json::Value;
 use tumult_runtime::runtime::Failure;
-
-pub use sources::{in_urls, in_variable, places_in_urls};
 
 /// Shorter secrets are not masked, because they would also match unrelated words and numbers.
 pub const LEN_MIN: usize = 6;

@@ -1,0 +1,27 @@
+//! The steps that all checks share which revise the verdict of a finished run.
+
+use crate::search::padding::Padding;
+use crate::search::runner::Runner;
+use tumult_base::judge::{Event, Obligation};
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::requests::Inspection;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// Makes a run that keeps its own verdict.
+pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Option<Inspection>) -> RunOutcome {
+    (config.search.inspection, config.search.inquiry.echo) = (inspection, None);
+    (config.search.snapshot, config.search.stop) = (None, None);
+    Runner { comparison: None, races: None, auditor: None, symptoms: None, ..runner.without_deadline() }.run_one(
+        &config,
+        false,
+        Padding::NONE,
+    )
+}
+
+/// Fails a run, unless it has a finding already, or allows this one.
+pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
+    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
+    if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
+        run.failure.get_or_insert(finding);
+    }
+}
