@@ -10,7 +10,7 @@ pub(crate) fn visible_in_colour(text: &str) -> String {
     let mut parts = text.split(START);
     let first = visible(parts.next().unwrap_or_default());
     parts.fold(first, |shown, part| {
-        let is_colour = part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
+        let is_colour = tumult_base::after_colour(part).is_some();
         shown + &if is_colour { START.to_owned() } else { visible(START) } + &visible(part)
     })
 }

@@ -47,7 +47,7 @@ pub use names::Site;
 pub use probability::{Probability, ProbabilityInternals};
 pub use seed::Seed;
 pub use signal::{Signal, SignalInternals};
-pub use text::{counted, is_outer_frame, shortened, without_colours};
+pub use text::{after_colour, counted, is_outer_frame, shortened, without_colours};
 pub use time::{Bytes, Time, TimeInternals};
 pub use time::{nanos, parse_size, saturating_secs};
 pub use traffic::{Bandwidth, BandwidthInternals, BurstLoss};

@@ -19,12 +19,15 @@ pub fn without_colours(text: &str) -> String {
     const START: &str = "\u{1b}[";
     let mut parts = text.split(START);
     let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |plain, part| {
-        match part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix('m') {
-            Some(rest) => plain + rest,
-            None => plain + START + part,
-        }
+    parts.fold(first, |plain, part| match after_colour(part) {
+        Some(rest) => plain + rest,
+        None => plain + START + part,
     })
+}
+
+/// Returns the text after a sequence that chooses a colour, if `part`, which follows `ESC [`, completes such a sequence.
+pub fn after_colour(part: &str) -> Option<&str> {
+    part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix('m')
 }
 
 /// Returns whether a line of output is a frame of a stack, as Java, JavaScript and .NET print it, after `frames_max` others.

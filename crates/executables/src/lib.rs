@@ -63,6 +63,21 @@ pub struct Invocation {
     pub in_image: Option<Account>,
 }
 
+impl Invocation {
+    /// Returns the absolute forms of the paths in `read_only`.
+    ///
+    /// # Errors
+    /// Returns a message if one of them does not exist.
+    pub fn absolute_read_only(&self) -> Result<Vec<PathBuf>, String> {
+        let absolute = |real: &PathBuf| {
+            real.metadata().and_then(|_| std::path::absolute(real)).map_err(|error| {
+                format!("cannot read `{}`: {error}; pass an existing path to `read_only`", real.display())
+            })
+        };
+        self.read_only.iter().map(absolute).collect()
+    }
+}
+
 /// The IDs with which a process of a container image starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Account {

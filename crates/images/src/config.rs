@@ -53,6 +53,14 @@ pub struct HealthCheck {
 }
 
 impl Config {
+    /// Returns the number of the stop signal, if the image names one.
+    ///
+    /// # Errors
+    /// Returns a message if the signal is unknown.
+    pub fn stop_signal_number(&self) -> Result<Option<u32>, String> {
+        (!self.stop_signal.is_empty()).then(|| signal_number(&self.stop_signal)).transpose()
+    }
+
     /// Returns the variables, in order.
     pub fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
         self.env.iter().filter_map(|variable| variable.split_once('='))

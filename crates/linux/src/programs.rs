@@ -37,7 +37,7 @@ pub(super) struct Programs {
     /// The settings of the processes that run on ordinary machines.
     pub(super) ordinary: RefCell<VecMap<ProcessId, Rc<Ordinary>>>,
     /// The file systems of the processes that run container images.
-    pub(super) roots: RefCell<VecMap<ProcessId, Rc<crate::files::root::Root>>>,
+    pub(super) roots: RefCell<VecMap<ProcessId, Rc<crate::files::root::ContainerFiles>>>,
     /// Numbers for the addresses at which threads wait. Addresses differ between runs, these numbers do not.
     numbers: RefCell<VecMap<usize, usize>>,
     /// The tasks of async runtimes, if the run finds their lines.

@@ -36,7 +36,8 @@ impl PostgresClient {
     pub fn connect_with(address: &str, parameters: &[(&str, &str)], timeout: Duration) -> Result<Self, Error> {
         let (mut client, mut message) = (Self(Stream::connect(address, timeout)?), BytesMut::new());
         let value = |name: &str| parameters.iter().find(|(key, _)| *key == name).map(|(_, value)| value.as_bytes());
-        let login = Login { user: value("user").unwrap_or_default(), password: value("password"), scram: None };
+        let login =
+            Authentication { user: value("user").unwrap_or_default(), password: value("password"), scram: None };
         frontend::startup_message(parameters.iter().copied().filter(|(key, _)| *key != "password"), &mut message)?;
         client.exchange(&message, login).map_err(Error::before_commit)?;
         Ok(client)
@@ -50,11 +51,11 @@ impl PostgresClient {
     pub fn query(&mut self, sql: &str) -> Result<Vec<Vec<String>>, Error> {
         let mut message = BytesMut::new();
         frontend::query(sql, &mut message)?;
-        self.exchange(&message, Login::default())
+        self.exchange(&message, Authentication::default())
     }
 
     /// Sends a message, and receives messages until the server is ready for the next query.
-    fn exchange(&mut self, message: &[u8], mut login: Login<'_>) -> Result<Vec<Vec<String>>, Error> {
+    fn exchange(&mut self, message: &[u8], mut login: Authentication<'_>) -> Result<Vec<Vec<String>>, Error> {
         let invalid = |error| malformed("PostgreSQL", error);
         self.0.send(message)?;
         let (mut rows, mut error) = (vec![], None);
@@ -75,13 +76,13 @@ impl PostgresClient {
 
 /// The state of an authentication.
 #[derive(Default)]
-struct Login<'a> {
+struct Authentication<'a> {
     user: &'a [u8],
     password: Option<&'a [u8]>,
     scram: Option<ScramSha256>,
 }
 
-impl Login<'_> {
+impl Authentication<'_> {
     /// Returns the answer to a message, if that is a request for the password.
     fn answer(&mut self, request: &Message) -> Result<Option<BytesMut>, Error> {
         let reason = "the server asks for a password: allow the user `postgres` with `trust` in pg_hba.conf";

@@ -130,12 +130,7 @@ impl Found {
         let path = found.to_str().ok_or("its path is not UTF-8; move it")?.to_owned();
         let mut readable: Vec<_> = SYSTEM.map(PathBuf::from).into();
         readable.extend(check_file(&found).map_err(|error| error.to_string())?);
-        for real in &invocation.read_only {
-            let absolute = real.metadata().and_then(|_| std::path::absolute(real));
-            readable.push(absolute.map_err(|error| {
-                format!("cannot read `{}`: {error}; pass an existing path to `read_only`", real.display())
-            })?);
-        }
+        readable.extend(invocation.absolute_read_only()?);
         readable.extend(program::installation(&found));
         readable.push(found);
         Ok(Self { invocation, path, readable, user })

@@ -10,7 +10,7 @@ use tumult_kernel::world::World;
 
 use super::create_standard_directories;
 use super::location::{canonical, parent_and_name};
-use super::root::Root;
+use super::root::ContainerFiles;
 
 /// Copies the file or folder `real` to the path `simulated` on the disk of a process, or creates an empty directory there.
 /// The result is durable. Missing parents are created, and symbolic links are followed.
@@ -23,7 +23,7 @@ pub fn copy_to_disk(world: &mut World, process: ProcessId, simulated: &str, real
         return Err(Error::new(Kind::Config, message));
     }
     let (now, path) = (world.wall_clock_of(process), canonical(simulated));
-    let (disk, root) = (world.disks.get_mut(process), Root::of(process));
+    let (disk, root) = (world.disks.get_mut(process), ContainerFiles::of(process));
     let image = root.as_ref().map(|root| &*root.source as &dyn Source);
     let copied = tumult_interpose::outside(|| -> io::Result<()> {
         match image {

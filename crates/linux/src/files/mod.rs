@@ -135,14 +135,14 @@ pub(super) struct MachineFiles {
     pub(super) fifos: Fifos,
     pub(super) mounts: Mounts,
     /// The container image, if the machine has one. It then has no other real files.
-    pub(super) root: Option<Rc<root::Root>>,
+    pub(super) root: Option<Rc<root::ContainerFiles>>,
 }
 
 impl MachineFiles {
     /// Creates the state of a new incarnation. An empty disk gets the durable directories that programs expect on every
     /// system.
     pub(super) fn new(process: ProcessId) -> Self {
-        let root = root::Root::of(process);
+        let root = root::ContainerFiles::of(process);
         runtime::with(|w| {
             let (now, realism) = (w.wall_clock_of(process), w.realism());
             let disk = w.disks.get_mut(process);

@@ -21,7 +21,7 @@ use crate::thread::Thread;
 
 /// The file system of a machine with an image.
 #[derive(Debug)]
-pub(crate) struct Root {
+pub(crate) struct ContainerFiles {
     pub(super) source: Rc<dyn RootSource>,
     /// For each real file that was opened, its path in the image.
     opened: RefCell<BTreeMap<String, String>>,
@@ -38,10 +38,10 @@ pub fn set_root(run: &Run, process: ProcessId, source: Rc<dyn RootSource>) {
     Programs::of(run)
         .roots
         .borrow_mut()
-        .insert(process, Rc::new(Root { source, opened: RefCell::default(), declared: OnceCell::new() }));
+        .insert(process, Rc::new(ContainerFiles { source, opened: RefCell::default(), declared: OnceCell::new() }));
 }
 
-impl Root {
+impl ContainerFiles {
     pub(super) fn of(process: ProcessId) -> Option<Rc<Self>> {
         Programs::of(runtime::try_current()?).roots.borrow().get(&process).cloned()
     }

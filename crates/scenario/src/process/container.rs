@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Command, preparation};
 use tumult_executables::Invocation;
-use tumult_images::{Image, Mount, Mounted, Root, signal_number};
+use tumult_images::{Image, Mount, Mounted, Root};
 use tumult_interpose::outside;
 
 /// The `PATH` of an image that sets none.
@@ -123,16 +123,12 @@ impl Container {
 
     /// Returns the number of the stop signal, unless it is the default.
     pub(crate) fn stop_signal(&self) -> Result<Option<u32>, String> {
-        let of_image = Some(&self.image.config.stop_signal).filter(|name| !name.is_empty());
-        self.stop_signal.map(Ok).or_else(|| of_image.map(|name| signal_number(name))).transpose()
+        self.stop_signal.map_or_else(|| self.image.config.stop_signal_number(), |number| Ok(Some(number)))
     }
 
     pub(crate) fn root(&self, declared: &Invocation) -> Result<Root, String> {
         let mut mounts = self.mounts.clone();
-        for real in &declared.read_only {
-            let absolute = real.metadata().and_then(|_| std::path::absolute(real)).map_err(|error| {
-                format!("cannot read `{}`: {error}; pass an existing path to `read_only`", real.display())
-            })?;
+        for absolute in declared.absolute_read_only()? {
             let target = absolute.display().to_string();
             mounts.push(Mount { target, content: Mounted::Real(absolute), is_read_only: true });
         }

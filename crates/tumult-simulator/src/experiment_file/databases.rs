@@ -65,12 +65,12 @@ impl<'a> Started<'a> {
             |name| self.variable(&format!("MARIADB_{name}")).or_else(|| self.variable(&format!("MYSQL_{name}")));
         let (user, password, database) = match kind {
             Postgres => {
-                let user = self.variable("POSTGRES_USER").unwrap_or_else(|| "postgres".into());
+                let user = self.variable("POSTGRES_USER").unwrap_or_else(|| kind.default_user().into());
                 (user.clone(), self.variable("POSTGRES_PASSWORD"), self.variable("POSTGRES_DB").or(Some(user)))
             }
             Mariadb => match of_mariadb("USER").zip(of_mariadb("PASSWORD")) {
                 Some((user, password)) => (user, Some(password), of_mariadb("DATABASE")),
-                None => ("root".into(), of_mariadb("ROOT_PASSWORD"), of_mariadb("DATABASE")),
+                None => (kind.default_user().into(), of_mariadb("ROOT_PASSWORD"), of_mariadb("DATABASE")),
             },
             _ => (String::new(), self.option("--requirepass"), None),
         };

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use tumult_images::{HealthCheck, Image, absolute_reference, signal_number};
+use tumult_images::{HealthCheck, Image, absolute_reference};
 use tumult_scenario::process::open_image;
 
 use super::check::require;
@@ -40,7 +40,7 @@ fn check(machine: &Machine, image: &Image) -> Result<(), Problem> {
     let (config, key) = (&image.config, &machine.key);
     let at = |name: &'static str| move |why| Problem::at(format!("{key}.{name}"), why);
     image.account(machine.user.as_ref().unwrap_or(&config.user)).map_err(at("user"))?;
-    Some(&*config.stop_signal).filter(|name| !name.is_empty()).map(signal_number).transpose().map_err(at("image"))?;
+    config.stop_signal_number().map_err(at("image"))?;
     let own = machine.entrypoint.as_ref().map(|words| &*words.0);
     let words = config.command(own, &machine.command.0);
     require(!words.is_empty(), key, "the image has no command; add `command`")

@@ -127,8 +127,7 @@ impl ServerUrl {
     /// Returns the way into the machine `host` that runs this server, if tumult can read the data of its kind.
     pub(super) fn login(self, host: &str) -> Option<Login> {
         let user = match self.kind {
-            Postgres if self.user.is_empty() => "postgres".into(),
-            Mariadb if self.user.is_empty() => "root".into(),
+            Postgres | Mariadb if self.user.is_empty() => self.kind.default_user().into(),
             Postgres | Mariadb | Redis => self.user,
             Etcd | Nats | S3 => return None,
         };

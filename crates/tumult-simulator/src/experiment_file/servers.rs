@@ -93,6 +93,15 @@ pub(crate) enum ServerKind {
 }
 
 impl ServerKind {
+    /// Returns the user that a new server has; empty for a server without users.
+    pub(super) const fn default_user(self) -> &'static str {
+        match self {
+            Self::Postgres => "postgres",
+            Self::Mariadb => "root",
+            Self::Redis | Self::Etcd | Self::Nats | Self::S3 => "",
+        }
+    }
+
     pub(super) const ALL: [Self; 6] = [Self::Postgres, Self::Mariadb, Self::Redis, Self::Etcd, Self::Nats, Self::S3];
 
     /// Returns its usual port.
@@ -155,17 +164,17 @@ impl Server {
 
     /// Returns the way into its first machine.
     pub(super) fn login(&self) -> Login {
-        let (user, database) = match self.kind {
-            ServerKind::Postgres => ("postgres", "postgres"),
-            ServerKind::Mariadb => ("root", "test"),
-            _ => ("", ""),
+        let database: &str = match self.kind {
+            ServerKind::Postgres => "postgres",
+            ServerKind::Mariadb => "test",
+            _ => "",
         };
         Login {
             kind: self.kind,
             host: self.machine_names()[0].clone(),
             port: self.kind.port(),
             is_preset: true,
-            user: self.user.as_deref().unwrap_or(user).into(),
+            user: self.user.as_deref().unwrap_or(self.kind.default_user()).into(),
             password: self.password.clone(),
             database: self.database.as_deref().unwrap_or(database).into(),
         }

@@ -1,7 +1,6 @@
 //! Translates one service into a machine.
 
 use std::num::NonZeroU32;
-use std::time::Duration;
 
 use tumult_images::{HealthCheck, signal_number};
 
@@ -11,10 +10,7 @@ use crate::experiment_file::check::require;
 use crate::experiment_file::definition::Machine;
 use crate::experiment_file::problem::Problem;
 use crate::experiment_file::restart::{Restart, RestartLimit};
-use crate::experiment_file::values::{Names, Span, Words};
-
-/// The interval in which the attempts of `on-failure:N` count, which is longer than any run.
-const EVER: Duration = Duration::from_secs(365 * 86_400);
+use crate::experiment_file::values::{Names, SPAN_MAX, Span, Words};
 
 /// Returns the machine of the service `name`. The keys of its `entry` in the experiment file take precedence.
 pub(super) fn machine(project: &Project, name: &str, entry: Option<Machine>) -> Result<Machine, Problem> {
@@ -77,7 +73,9 @@ fn set_restart(machine: &mut Machine, service: &str, declared: &Declared) -> Res
         other => return Err(refusal(service, "restart", &format!("the policy `{other}` is unknown"))),
     });
     let starts = attempts.and_then(NonZeroU32::new).filter(|_| machine.restarts()).map(|count| count.saturating_add(1));
-    machine.restart_limit = machine.restart_limit.or(starts.map(|starts| RestartLimit { starts, within: Span(EVER) }));
+    // The attempts of `on-failure:N` count during the whole run.
+    machine.restart_limit =
+        machine.restart_limit.or(starts.map(|starts| RestartLimit { starts, within: Span(SPAN_MAX) }));
     Ok(())
 }
 
