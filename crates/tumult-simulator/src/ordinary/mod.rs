@@ -1,13 +1,15 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
 //! `series` reads each `request`, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
-//! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation. `crash`
-//! searches the crash points of a program instead of its seeds, and `changes` watches its check.
+//! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation.
+//! `classification` turns these runs into a finding. `crash` searches the crash points of a program instead of its seeds, and
+//! `changes` watches its check.
 //!
 //! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
 
 mod cargo_config;
 mod changes;
+mod classification;
 mod crash;
 mod native;
 mod nested;
@@ -23,8 +25,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use tumult_base::Variation;
-use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_runner::command::{Ended, Request};
 use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, Workers, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
@@ -33,10 +35,10 @@ use tumult_runtime::runtime::executables::DOCKER_PORT;
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Sim};
 
-use crate::Ended;
 use crate::experiment_file::test_servers::option_for;
+use classification::{Decision, Observations, classify};
 use native::Native;
-use request::Request;
+use request::declaration;
 pub(crate) use series::run;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
@@ -62,18 +64,20 @@ struct Judged {
 /// Runs the test of a request.
 fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &Workers) -> Result<Ended, String> {
     let test = |sim: &mut Sim| simulation::run(sim, request, machine);
+    let json: Option<String> =
+        request.shares_servers.then(|| serde_json::to_string(request).expect("the request was read from JSON"));
     let settings = Settings {
         vary: &|seed| variations::draw(seed, request),
         is_final: &|census| {
             census.failures().find_map(why_not_started).is_some() || request.may_instrument && computes_too_long(census)
         },
         shows_output: request.shows_output,
-        excuses_timeouts: request.servers.is_some() && !request.denies_slow_threads,
+        excuses_timeouts: request.has_servers() && !request.denies_slow_threads,
         workers,
-        selected_test: request.shares_servers.then_some(&request.json),
+        selected_test: json.as_deref(),
     };
     // The library reports invalid pinned runs by a panic.
-    let take = || Census::take(request.declaration(), &test, settings);
+    let take = || Census::take(declaration(request), &test, settings);
     let mut census = std::panic::catch_unwind(AssertUnwindSafe(take)).map_err(|_| "the test could not start")?;
     if let Some(message) = census.failures().find_map(why_not_started) {
         return Err(message.to_owned());
@@ -90,7 +94,7 @@ fn run_test(request: &Request, machine: &'static simulation::Machine, workers: &
     if let Some(variable) = census.other_search() {
         return Err(crate::other_search(variable, if request.is_test { "a plain test" } else { "`exec`" }));
     }
-    if census.wants_requests() && request.servers.is_none() && !request.is_test {
+    if census.wants_requests() && !request.has_servers() && !request.is_test {
         return Err("this search disturbs the requests to a test's servers; add `--server` or `--deployment`".into());
     }
     if let Some(finding) = census.search_requests() {
@@ -204,13 +208,16 @@ fn describes_real_machine(name: &str) -> bool {
         || name.to_ascii_uppercase().ends_with("_PROXY")
 }
 
-/// Asks the judge for the finding, makes a native run if it needs one, and writes the report.
+/// Classifies the test, makes a native run if it needs one, and writes the report.
 fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
     let (gap, is_group) = (gap(census.endings(), request), request.is_group());
     let seeds = (!census.is_repetition()).then(|| census.tally());
     // Outside the simulation, such a test would start real containers.
-    let native =
-        if request.runs_natively && !census.seeks_docker() { plain::Native::Available } else { plain::Native::Off };
+    let native = if request.runs_natively && !census.seeks_docker() {
+        classification::Native::Available
+    } else {
+        classification::Native::Off
+    };
     let (mut seen, mut comparison) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
     let mut examined = None;
     loop {
@@ -223,12 +230,13 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 let budget = census.budget_of_run().filter(|_| census.tally().overran > 0);
                 let limit = request.timeout.unwrap_or(usual.min(budget.unwrap_or(usual)));
                 let run = native::run(request, Some(limit))?;
-                seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
+                seen.native =
+                    if run.has_passed { classification::Native::Passed } else { classification::Native::Failed };
                 comparison = Some(run.section());
             }
             Decision::ByGap(finding) => {
                 let mut reason = gap.unwrap_or_default();
-                if seen.native == plain::Native::Failed && !is_group {
+                if seen.native == classification::Native::Failed && !is_group {
                     reason.insert_str(0, "the native run fails; the simulation does not support ");
                 }
                 let report = comparison.map(|section| Report { sections: vec![section], ..Report::default() });
@@ -239,7 +247,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 let mut judged = with_report(census, finding, examined);
                 if let Some(section) = comparison {
                     judged.report.get_or_insert_default().sections.push(section);
-                } else if finding == Finding::Failing && request.is_test && request.servers.is_none() {
+                } else if finding == Finding::Failing && request.is_test && !request.has_servers() {
                     judged.reason.insert_str(0, "(not run outside the simulation) ");
                 }
                 return Ok(judged);
