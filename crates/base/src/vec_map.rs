@@ -37,6 +37,11 @@ impl<K, V> VecMap<K, V> {
         self.0
     }
 
+    /// Converts the map into its values, in the order of their keys.
+    pub fn into_values(self) -> impl Iterator<Item = V> {
+        self.0.into_iter().map(|(_, value)| value)
+    }
+
     /// Removes the entries whose key `keep` rejects.
     pub fn retain(&mut self, keep: impl Fn(&K) -> bool) {
         self.0.retain(|(key, _)| keep(key));
@@ -63,11 +68,14 @@ impl<K: Ord, V> VecMap<K, V> {
         self.search(key).is_ok()
     }
 
-    /// Sets the value of `key`.
-    pub fn insert(&mut self, key: K, value: V) {
+    /// Sets the value of `key`, and returns the previous one.
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self.search(&key) {
-            Ok(at) => self.0[at].1 = value,
-            Err(at) => self.0.insert(at, (key, value)),
+            Ok(at) => Some(std::mem::replace(&mut self.0[at].1, value)),
+            Err(at) => {
+                self.0.insert(at, (key, value));
+                None
+            }
         }
     }
 
@@ -87,6 +95,14 @@ impl<K: Ord, V> VecMap<K, V> {
             }
         };
         &mut self.0[at].1
+    }
+
+    /// Returns the value of `key`, after inserting the default value if there is none.
+    pub fn get_or_default(&mut self, key: K) -> &mut V
+    where
+        V: Default,
+    {
+        self.get_or_insert(key, V::default())
     }
 
     /// Removes `key` and returns its value.
@@ -115,6 +131,23 @@ impl<K, V> Default for VecMap<K, V> {
     }
 }
 
+impl<K, V> IntoIterator for VecMap<K, V> {
+    type Item = (K, V);
+    type IntoIter = std::vec::IntoIter<(K, V)>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<K: Ord + Borrow<Q>, Q: Ord + ?Sized, V> std::ops::Index<&Q> for VecMap<K, V> {
+    type Output = V;
+
+    fn index(&self, key: &Q) -> &V {
+        self.get(key).expect("the map has the key")
+    }
+}
+
 impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for VecMap<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut map = f.debug_map();
@@ -135,16 +168,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
+        fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..5_u8, 0..12_u8, any::<u8>()), 0..100)) {
             let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
             for (step, key, value) in steps {
                 match step {
-                    0 => {
-                        map.insert(key, value);
-                        model.insert(key, value);
-                    }
+                    0 => prop_assert_eq!(map.insert(key, value), model.insert(key, value)),
                     1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
                     2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
+                    3 => prop_assert_eq!(map.get_or_default(key), model.entry(key).or_default()),
                     _ => {
                         map.retain(|other| *other != key);
                         model.retain(|other, _| *other != key);
@@ -155,6 +186,7 @@ mod tests {
                 prop_assert!(map.values().eq(model.values()));
                 prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
             }
+            prop_assert!(map.clone().into_values().eq(model.values().copied()));
             prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
         }
     }

@@ -53,8 +53,8 @@ fn print<T: Serialize + DeserializeOwned + PartialEq>(value: &T, what: &str) -> 
     let mut json = serde_json::to_string_pretty(value).map_err(|e| fail(e.to_string()))?;
     json.push('\n');
     // JSON replaces an infinity or NaN by null, so reading the value back reveals it.
-    match serde_json::to_value(value).and_then(T::deserialize) {
-        Ok(back) if back == *value => Ok(json),
+    match serde_json::to_value(value).map(deserialize::<T>) {
+        Ok(Ok(back)) if back == *value => Ok(json),
         _ => Err(fail("it contains a number that is not finite".to_owned())),
     }
 }

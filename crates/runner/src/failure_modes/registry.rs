@@ -1,7 +1,7 @@
 //! The catalogue of linked failure modes and invariants, in which each ID is unique.
 
 use crate::failure_modes::FailureMode;
-use tumult_base::{Error, Kind};
+use tumult_base::{Error, Kind, OrderBy};
 use tumult_scenario::invariant::InvariantInfo;
 
 /// Every linked `#[invariant]`.
@@ -40,7 +40,7 @@ fn unique<T: Copy>(
     id: impl Fn(T) -> &'static str,
     place: impl Fn(T) -> String,
 ) -> Result<Vec<T>, Error> {
-    all.sort_by_key(|item| (id(*item), place(*item)));
+    all.order_by(|item| (id(*item), place(*item)));
     match all.windows(2).find(|pair| id(pair[0]) == id(pair[1])) {
         None => Ok(all),
         Some(pair) => Err(Error::new(

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Seek as _};
+use std::io::{self, Seek as _, Write as _};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
@@ -96,7 +96,7 @@ impl Store {
     fn read(&self) -> Option<Execution> {
         match self {
             Self::Memory(last) => (**last).clone(),
-            Self::File(file) => serde_json::from_reader(file).ok(),
+            Self::File(file) => serde_json::from_str(&io::read_to_string(file).ok()?).ok(),
         }
     }
 
@@ -106,7 +106,7 @@ impl Store {
             // After an error, the other name finds no record, and runs the test itself.
             Self::File(file) => {
                 if file.set_len(0).and_then(|()| file.rewind()).is_ok() {
-                    _ = serde_json::to_writer(file, &execution);
+                    _ = file.write_all(&serde_json::to_vec(&execution).expect("an execution is serializable"));
                 }
             }
         }

@@ -70,5 +70,5 @@ impl Handle {
 
 /// A damaged file counts as empty, because the next search writes it again.
 fn read(folder: &Path) -> Vec<Handle> {
-    fs::read(folder.join(FILE)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
+    fs::read_to_string(folder.join(FILE)).ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default()
 }

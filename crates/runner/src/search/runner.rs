@@ -23,7 +23,7 @@ use super::starts::seed_of_run;
 use super::threads::{in_parallel, in_series};
 use super::worker::SearchPosition;
 use crate::protocols;
-use tumult_base::Seed;
+use tumult_base::{OrderBy, Seed};
 use tumult_interpose::ReusableThread;
 use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
@@ -246,7 +246,7 @@ impl<'a> Runner<'a> {
         let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).clamp(1, JOBS_MAX);
         in_parallel(jobs, &worker);
         let mut all = all.into_inner().unwrap_or_else(PoisonError::into_inner);
-        all.sort_by_key(|kept| kept.0);
+        all.order_by(|kept| kept.0);
         let failed = failed.into_inner();
         all.into_iter().filter(|kept| kept.0 <= failed).map(|(_, case, kept)| (case, kept)).collect()
     }

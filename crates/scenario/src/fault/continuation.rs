@@ -8,7 +8,7 @@ use super::budget::span;
 use super::draw::log_uniform;
 use super::style::Style;
 use super::{Plan, PlannedFault, Profile, When};
-use tumult_base::{Error, Key, Stream, Time};
+use tumult_base::{Error, Key, OrderBy, Stream, Time};
 
 /// The factors by which the later faults are more frequent than in the profile. With 0, the run settles, which many
 /// failures need to show.
@@ -76,7 +76,7 @@ impl Profile {
     fn within(&self, mut faults: Vec<PlannedFault>, horizon: Duration) -> Plan {
         let end = Time::ZERO + horizon;
         faults.retain(|fault| span(fault).0 < end);
-        faults.sort_by_key(|fault| span(fault).0);
+        faults.order_by(|fault| span(fault).0);
         let mut plan = Plan::new();
         for (n, fault) in (1..).zip(faults) {
             let at = span(&fault).0;

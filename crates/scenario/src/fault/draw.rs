@@ -9,7 +9,7 @@ use super::budget::{disabled_process, is_active, span, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
-use tumult_base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs};
+use tumult_base::{Error, Key, Kind, OrderBy, Probability, Stream, Time, saturating_secs};
 
 /// Maximum number of faults in a plan. A profile that exceeds it has the wrong rate.
 const FAULTS_MAX: u64 = 10_000;
@@ -91,7 +91,7 @@ impl Profile {
             return Ok(plan);
         }
         let mut faults: Vec<PlannedFault> = upgrade.iter().chain(&plan).cloned().collect();
-        faults.sort_by_key(|fault| span(fault).0);
+        faults.order_by(|fault| span(fault).0);
         faults.try_into()
     }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use super::foreign::ForeignSite;
-use tumult_base::{Error, Kind};
+use tumult_base::{Error, Kind, OrderBy};
 use tumult_marks::site::{CATALOGUE, SiteInfo};
 
 /// The sites of the linked program: every [`sometimes!`](crate::sometimes), [`reachable!`](crate::reachable),
@@ -42,7 +42,7 @@ impl Catalogue {
 
     fn of_sites(sites: impl Iterator<Item = &'static SiteInfo>) -> Result<Self, Error> {
         let mut sites: Vec<_> = sites.collect();
-        sites.sort_by_key(|s| (s.name(), s.file(), s.line()));
+        sites.order_by(|s| (s.name(), s.file(), s.line()));
         let mut message = String::new();
         for pair in sites.windows(2).filter(|pair| pair[0].name() == pair[1].name()) {
             let [a, b] = [pair[0], pair[1]];

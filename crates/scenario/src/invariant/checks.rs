@@ -5,8 +5,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{InvariantInfo, Verdict};
-use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{OrderBy, Time};
 use tumult_runtime::runtime::Cause;
 
 /// The times at which an invariant must hold.
@@ -139,7 +139,7 @@ impl Checks {
     /// Returns the invariants that are checked, ordered by ID, without duplicates.
     pub(crate) fn checked(&self) -> Vec<&'static InvariantInfo> {
         let mut infos: Vec<_> = self.all.borrow().iter().map(|c| c.info).collect();
-        infos.sort_by_key(|i| i.id);
+        infos.order_by(|i| i.id);
         infos.dedup_by_key(|i| i.id);
         infos
     }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use tumult_base::OrderBy;
 use tumult_marks::site::CATALOGUE;
 
 use super::foreign::{ForeignSite, are_same};
@@ -123,7 +124,7 @@ impl Coverage {
             count,
             runs,
         }));
-        rows.sort_by_key(|r| (r.site.name(), r.site.file(), r.site.line()));
+        rows.order_by(|r| (r.site.name(), r.site.file(), r.site.line()));
         rows
     }
 

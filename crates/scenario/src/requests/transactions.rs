@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::Exchange;
+use tumult_base::OrderBy;
 use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
 use tumult_kernel::net::tcp::StreamId;
 
@@ -98,7 +99,7 @@ pub fn transactions_of<'a, C: Copy + Ord>(
             None => transactions.push(Transaction { connection, calls: vec![call] }),
         }
     }
-    transactions.sort_by_key(|transaction| transaction.end().exchanges[1]);
+    transactions.order_by(|transaction| transaction.end().exchanges[1]);
     transactions
 }
 

@@ -4,7 +4,7 @@
 use super::Sim;
 use crate::fault::{Outcome, PlannedFault, Quorum};
 use crate::invariant::{Requirement, Window};
-use tumult_base::{ProcessId, ProcessSet, Time};
+use tumult_base::{OrderBy, ProcessId, ProcessSet, Time};
 use tumult_kernel::process::{Exit, State};
 use tumult_runtime::runtime::{Cause, Stuck};
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -190,7 +190,7 @@ impl Sim {
         let concerned = world.processes.iter().filter(|(_, p)| open.window.concerns(&p.name));
         let mut busy: Vec<(u64, &str)> = concerned.map(|(p, cell)| (polls(p), &*cell.name)).collect();
         busy.retain(|(polls, _)| *polls > 0);
-        busy.sort_by_key(|(polls, _)| std::cmp::Reverse(*polls));
+        busy.order_by(|(polls, _)| std::cmp::Reverse(*polls));
         let (stuck, why) = (open.requirement.why)(&open.window);
         let how = stuck.unwrap_or(if busy.is_empty() { Stuck::Deadlock } else { Stuck::Livelock });
         let ended = match core {

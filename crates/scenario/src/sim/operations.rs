@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 
-use tumult_base::stable_hash;
+use tumult_base::{OrderBy, stable_hash};
 
 /// Maximum number of values that are kept of one operation.
 const VALUES_MAX: usize = 4;
@@ -65,7 +65,7 @@ impl OperationPattern {
                     }
                     best[n + 1].push((Match { operations: n + 1, ..quality }, pairs));
                 }
-                best[n + 1].sort_by_key(|(quality, _)| Reverse(*quality));
+                best[n + 1].order_by(|(quality, _)| Reverse(*quality));
                 best[n + 1].truncate(BEAM);
             }
         }

@@ -4,6 +4,7 @@
 use super::super::packet::Packet;
 use super::RunView;
 use super::line::cut;
+use tumult_base::OrderBy;
 use tumult_kernel::disk::{Action, CREATES};
 use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
 use tumult_kernel::world::ProcessEvent;
@@ -95,7 +96,7 @@ impl RunView<'_> {
     fn loss(&self, cycle: usize, r: &Record<'_>) -> (Vec<String>, String) {
         let mut lost: Vec<(usize, FileChange)> =
             self.recording.causes(cycle).filter_map(|event| Some((event, self.file_change(event)?))).collect();
-        lost.sort_by_key(|(event, _)| *event);
+        lost.order_by(|(event, _)| *event);
         let incarnation =
             self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !ProcessEvent::Started.matches(r));
         let mut earlier: Vec<_> = incarnation.collect();

@@ -13,6 +13,7 @@ use super::packet::Packet;
 pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};
+use tumult_base::OrderBy;
 use tumult_base::collections::HashMap;
 use tumult_kernel::trace::{Kind, RecordInternals as _};
 use tumult_kernel::world::ProcessEvent;
@@ -97,7 +98,7 @@ impl RunView<'_> {
         let mut lines: Vec<Line> = chosen.into_iter().map(line).collect();
         lines.extend(self.logs_in_slice(&slice, logs_from..=end));
         lines.extend(caught);
-        lines.sort_by_key(|line| (line.at, line.event));
+        lines.order_by(|line| (line.at, line.event));
         How { lines: line::render(&merged(lines)), has_split_message }
     }
 

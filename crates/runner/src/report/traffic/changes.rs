@@ -1,11 +1,10 @@
 //! Compares each machine before and after the faults: what it no longer does, what it now repeats, and where it waits.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::message::Message;
 use super::{Story, Traffic, seconds};
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time, VecMap};
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::ProcessEvent::{Resumed, Signalled, Started};
 
@@ -95,10 +94,10 @@ impl Traffic<'_> {
             Some(link) if !link.is_from_client => link.to == machine && message.error().is_some(),
             _ => message.from == machine,
         };
-        let mut kinds: BTreeMap<&str, Habit<'_>> = BTreeMap::new();
-        self.messages.iter().filter(is_own).for_each(|it| kinds.entry(&it.kind).or_default().push(it));
+        let mut kinds: VecMap<&str, Habit<'_>> = VecMap::new();
+        self.messages.iter().filter(is_own).for_each(|it| kinds.get_or_default(&it.kind).push(it));
         let mut all: Vec<Habit<'_>> = kinds.into_values().collect();
-        all.sort_by_key(|habit| (std::cmp::Reverse(habit.len()), habit[0].event));
+        all.order_by(|habit| (std::cmp::Reverse(habit.len()), habit[0].event));
         all
     }
 }

@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use tumult_base::{OrderBy, VecMap};
+
 use super::Traffic;
 use super::message::is_value;
 use super::steps::Step;
@@ -59,7 +61,7 @@ impl<'a> Inquiry<'_, 'a> {
         let relevance = |work: &Work<'_>| work.matches.values().sum::<usize>();
         let mut best: Vec<usize> = (0..all.len()).filter(|n| !all[*n].writes.is_empty()).collect();
         let mut groups: Vec<Vec<usize>> = best.iter().map(|n| vec![*n]).collect();
-        best.sort_by_key(|n| Reverse((is_anchor(&all[*n]), relevance(&all[*n]), *n)));
+        best.order_by(|n| Reverse((is_anchor(&all[*n]), relevance(&all[*n]), *n)));
         best.truncate(PARTNERS);
         for one in 0..all.len() {
             let distant = best.iter().copied().filter(|other| *other > one + PARTNERS && best.contains(&one));
@@ -92,10 +94,10 @@ impl<'a> Inquiry<'_, 'a> {
             check.writes.is_empty() && messages[step.request].from == checker && (is_alike || std::ptr::eq(step, check))
         };
         let end = self.steps[check.last].reply.unwrap_or(check.request);
-        let mut roots: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        let mut roots: VecMap<usize, Vec<usize>> = VecMap::new();
         for (n, step) in self.steps.iter().enumerate().take_while(|(_, step)| step.request < end) {
             if messages[step.request].at >= executables.ready_at && !ancestry(self.steps, n).any(is_check) {
-                roots.entry(step.origin.root).or_default().push(n);
+                roots.get_or_default(step.origin.root).push(n);
             }
         }
         let all = roots.into_values().map(|steps| self.work(steps));

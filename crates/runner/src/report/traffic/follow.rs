@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::message::{KIND_WORDS, Message, fixed_words, is_value, words};
 use super::steps::Step;
 use super::{REACTION_MAX, Traffic};
+use tumult_base::VecMap;
 use tumult_runtime::runtime::requests::Requests;
 
 /// A value of this length, with a letter, does not occur twice by chance.
@@ -180,14 +181,14 @@ impl Traffic<'_> {
 
     /// Returns the source whose `matches` explain most values of a field, and do so soonest, if they explain half of them.
     fn source_of(&self, field: &Occurrences<'_>, matches: &[(usize, &Id<'_>)]) -> Option<usize> {
-        let mut sources: BTreeMap<usize, (usize, Duration)> = BTreeMap::new();
+        let mut sources: VecMap<usize, (usize, Duration)> = VecMap::new();
         for (source, id) in matches {
-            let (count, delay) = sources.entry(*source).or_default();
+            let (count, delay) = sources.get_or_default(*source);
             *count += 1;
             *delay += self.messages[later(field, id)[0]].at - self.messages[id.messages[0]].at;
         }
-        sources.retain(|_, (count, _)| *count >= MATCHES_MIN.max(field.len() / 2));
-        sources.into_iter().min_by_key(|(_, (count, delay))| (field.len() - count, *delay)).map(|(source, _)| source)
+        let frequent = sources.into_iter().filter(|(_, (count, _))| *count >= MATCHES_MIN.max(field.len() / 2));
+        frequent.min_by_key(|(_, (count, delay))| (field.len() - count, *delay)).map(|(source, _)| source)
     }
 }
 

@@ -2,11 +2,11 @@
 //!
 //! Code that handles an error has not run until then. A new connection is no novelty if it repeats the start-up.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::message::{KIND_WORDS, Message, fixed_words};
 use super::{Story, Traffic, seconds};
-use tumult_base::{Time, shortened};
+use tumult_base::{OrderBy, Time, VecMap, VecSet, shortened};
 use tumult_scenario::fault::Outcome;
 
 /// Maximum number of messages without a precedent, and of the requests with which a machine continues after its fault.
@@ -28,7 +28,7 @@ impl Traffic<'_> {
         let new = self.without_precedent(first, fault.injected_at.unwrap_or(first));
         let mut all: Vec<Entry<'_>> = new.into_iter().filter(is_untold).take(NOVELTIES_MAX).collect();
         all.extend(self.interrupted_by(fault).into_iter().filter(is_untold));
-        all.sort_by_key(|(message, ..)| message.event);
+        all.order_by(|(message, ..)| message.event);
         all.dedup_by_key(|(message, ..)| message.event);
         let line = |(message, verb, previous): &Entry<'_>| {
             let after = previous.map(|it| format!(", after {}", shortened(it.main_part(), PREVIOUS_MAX)));
@@ -40,8 +40,8 @@ impl Traffic<'_> {
 
     /// Returns the first message `since` a time for each pattern that has not occurred before the `first` fault.
     fn without_precedent(&self, first: Time, since: Time) -> Vec<Entry<'_>> {
-        let (mut known, mut all) = (BTreeSet::new(), vec![]);
-        let (mut latest, mut clients) = (BTreeMap::new(), BTreeSet::new());
+        let (mut known, mut all) = (VecSet::new(), vec![]);
+        let (mut latest, mut clients) = (VecMap::new(), VecSet::new());
         for message in self.messages.iter().filter(|it| self.is_inner(it) && !(first..since).contains(&it.at)) {
             let mut note = |verb: &'static str, pattern: String, previous| {
                 if known.insert((verb, pattern)) && message.at >= since {

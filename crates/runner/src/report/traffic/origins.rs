@@ -4,11 +4,12 @@
 //! tasks is running, so no single sign decides that.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::steps::Step;
 use super::{SLACK, Traffic};
+use tumult_base::{OrderBy, VecMap};
 use tumult_kernel::trace::{Effects, Kind};
 
 /// A server is taken to work for this long on a request that it never answers.
@@ -71,21 +72,21 @@ struct Question<'s, 'a> {
 
 impl Traffic<'_> {
     pub(super) fn find_origins(&self, steps: &mut [Step<'_>]) {
-        let (effects, mut machines) = (self.view.recording.effects(), BTreeMap::<u32, Machine<'_>>::new());
+        let (effects, mut machines) = (self.view.recording.effects(), VecMap::<u32, Machine<'_>>::new());
         let mut transactions = vec![vec![]; steps.len()];
         steps.iter().enumerate().for_each(|(n, step)| transactions[step.first].push(n));
         for (first, members) in transactions.iter().enumerate().filter(|(_, members)| !members.is_empty()) {
             let (own, message) = (|| members.iter().map(|n| &steps[*n]), &self.messages[steps[first].request]);
             let (kind, values) = (own().find_map(Step::kind), own().flat_map(Step::varying).map(number).collect());
             let question = Question { traffic: self, effects: &effects, steps, first, kind, values };
-            let machine = machines.entry(message.from).or_default();
+            let machine = machines.get_or_default(message.from);
             let origin = question.request(&mut machine.requests).unwrap_or_else(|| question.round(&mut machine.rounds));
             for n in members {
                 steps[*n].origin = origin;
             }
             if let Some(link) = message.link.as_ref().filter(|link| !link.is_lost) {
                 let request = Open { start: first, latest: None, kinds: BTreeSet::new(), is_guess: false };
-                machines.entry(link.to).or_default().requests.push(request);
+                machines.get_or_default(link.to).requests.push(request);
             }
         }
     }
@@ -133,8 +134,7 @@ impl<'a> Question<'_, 'a> {
         'a: 'o,
     {
         let mut weighed: Vec<(u32, &mut Open<'a>)> = all.map(|work| (self.weight(work), work)).collect();
-        weighed
-            .sort_by_key(|(weight, work)| (Reverse(*weight), self.input(work).map(|n| self.arrival(n)), work.latest));
+        weighed.order_by(|(weight, work)| (Reverse(*weight), self.input(work).map(|n| self.arrival(n)), work.latest));
         let top = weighed.first().map(|(weight, _)| *weight).filter(|weight| *weight >= weight_min)?;
         weighed.retain(|(weight, _)| weight + NEW_KIND >= top);
         // A wrong guess also misleads the choice of the later steps, for all rivals.

@@ -1,13 +1,12 @@
 //! Turns the segments and the output of a recording into messages.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, Part, fixed_words};
 use crate::protocols::{Connection, connections};
 use crate::report::RunView;
 use crate::report::words::payload;
-use tumult_base::without_colours;
+use tumult_base::{OrderBy, VecMap, without_colours};
 use tumult_kernel::trace::{Effects, Kind, Record, Recording};
 use tumult_kernel::world::ProcessEvent::{AskedToEnd, Paused, Resumed, Signalled};
 use tumult_runtime::runtime::tracebacks;
@@ -24,7 +23,7 @@ pub(super) fn messages(view: RunView<'_>) -> Vec<Message> {
     for (number, connection) in connections(view.recording) {
         all.extend(of_connection(view.recording, &fates, number, &connection));
     }
-    all.sort_by_key(|message| message.event);
+    all.order_by(|message| message.event);
     pair(&mut all);
     let role = |process: u32| view.name(process).trim_end_matches(|c: char| c.is_ascii_digit());
     for n in 0..all.len() {
@@ -40,10 +39,10 @@ pub(super) fn messages(view: RunView<'_>) -> Vec<Message> {
 
 /// Gives each request its first reply, and each reply the first request that it answers.
 fn pair(all: &mut [Message]) {
-    let mut pairings: BTreeMap<u64, Pairing> = BTreeMap::new();
+    let mut pairings: VecMap<u64, Pairing> = VecMap::new();
     for n in 0..all.len() {
         let Some(link) = &all[n].link else { continue };
-        let pairing = pairings.entry(link.connection).or_default();
+        let pairing = pairings.get_or_default(link.connection);
         if link.is_from_client {
             pairing.add(n, &all[n].parts);
             continue;
@@ -137,7 +136,7 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
             });
         }
     }
-    segments.sort_by_key(|message| message.event);
+    segments.order_by(|message| message.event);
     segments.dedup_by(|next, first| {
         let continues = (next.from, next.is_lost()) == (first.from, first.is_lost()) && next.at <= first.at + BURST;
         if continues {
@@ -151,9 +150,9 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
 }
 
 fn output(recording: &Recording) -> Vec<Message> {
-    let mut machines: BTreeMap<u32, Vec<_>> = BTreeMap::new();
+    let mut machines: VecMap<u32, Vec<_>> = VecMap::new();
     for (event, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Output && !r.bytes.is_empty()) {
-        machines.entry(r.a_high()).or_default().push((event, r.at, without_colours(&String::from_utf8_lossy(r.bytes))));
+        machines.get_or_default(r.a_high()).push((event, r.at, without_colours(&String::from_utf8_lossy(r.bytes))));
     }
     let mut all = vec![];
     for (from, lines) in machines {

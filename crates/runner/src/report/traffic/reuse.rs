@@ -2,11 +2,11 @@
 //!
 //! The server may still execute that request, so the next one can get its reply, or run within its transaction.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::message::Message;
 use super::{Traffic, seconds};
-use tumult_base::Time;
+use tumult_base::{Time, VecMap};
 
 /// A client has given up, and does not merely send two requests at once, if it has waited this many times as long as usual.
 const PATIENCE: u32 = 10;
@@ -17,13 +17,13 @@ type Pair<'a> = (&'a Message, &'a Message);
 impl Traffic<'_> {
     /// Describes the first such connection since the `first` fault.
     pub(super) fn reuse(&self, first: Time) -> Vec<String> {
-        let mut latest: BTreeMap<Option<u64>, &Message> = BTreeMap::new();
-        let mut usual: BTreeMap<&str, Vec<Pair<'_>>> = BTreeMap::new();
+        let mut latest: VecMap<Option<u64>, &Message> = VecMap::new();
+        let mut usual: VecMap<&str, Vec<Pair<'_>>> = VecMap::new();
         // A client that leaves several requests unanswered does so by design.
         let mut pipelined = BTreeSet::new();
         for next in self.messages.iter().filter(|it| it.is_request() && it.is_decoded()) {
             let Some(request) = latest.insert(next.connection(), next) else { continue };
-            let earlier = usual.entry(&request.kind).or_default();
+            let earlier = usual.get_or_default(&request.kind);
             if next.at < first {
                 earlier.push((request, next));
             } else if !pipelined.contains(&next.connection()) && self.is_abandoned((request, next), earlier) {

@@ -6,6 +6,7 @@ use super::Traffic;
 use super::message::{Message, Part, words};
 use super::origins::Origin;
 use tumult_base::message::{Meaning, Operation, Verb};
+use tumult_base::{OrderBy, VecMap};
 use tumult_scenario::requests::{Call, Transaction, transactions_of};
 
 /// A value identifies a row or a job if no more steps of one kind have it.
@@ -112,10 +113,10 @@ impl Traffic<'_> {
             let is_undone = transaction.is_undone();
             numbered.extend(transaction.calls.iter().map(|call| (number, Step::new(call, &self.messages, is_undone))));
         }
-        numbered.sort_by_key(|(_, step)| step.sent);
-        let mut bounds: BTreeMap<usize, (usize, usize)> = BTreeMap::new();
+        numbered.order_by(|(_, step)| step.sent);
+        let mut bounds: VecMap<usize, (usize, usize)> = VecMap::new();
         for (n, (number, _)) in numbered.iter().enumerate() {
-            bounds.entry(*number).or_insert((n, n)).1 = n;
+            bounds.get_or_insert(*number, (n, n)).1 = n;
         }
         let placed = |(number, step)| Step { first: bounds[&number].0, last: bounds[&number].1, ..step };
         let mut steps: Vec<Step<'_>> = numbered.into_iter().map(placed).collect();

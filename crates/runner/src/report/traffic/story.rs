@@ -9,6 +9,7 @@ use super::rows::{Row, render};
 use super::steps::Step;
 use super::{REACTION_MAX, SLACK, Traffic};
 use tumult_base::message::Verb;
+use tumult_base::{OrderBy, VecMap};
 use tumult_runtime::runtime::requests::Requests;
 use tumult_scenario::fault::{Outcome, What};
 
@@ -75,7 +76,7 @@ impl Traffic<'_> {
         if last_common.is_none() {
             // It went as usual, so its result has been destroyed since.
             let begun = Some(self.messages[ours[0]].at);
-            faults.sort_by_key(|it| !(it.injected_at >= begun && matches!(it.fault.what, What::PowerLoss(_))));
+            faults.order_by(|it| !(it.injected_at >= begun && matches!(it.fault.what, What::PowerLoss(_))));
         }
 
         let shown = self.shown_steps(&ours, &comparison, &paths);
@@ -85,7 +86,7 @@ impl Traffic<'_> {
         let mut rows: Vec<Row> = shown.iter().map(|n| self.row(*n, &path.values, &shown, is_repeated(*n))).collect();
         rows.extend(faults.first().and_then(|fault| self.row_of_fault(fault, &ours)));
         rows.extend(faults.first().and_then(|fault| self.row_of_files(&self.messages[ours[0]], fault)));
-        rows.sort_by_key(|row| row.at);
+        rows.order_by(|row| row.at);
 
         let own_rows = rows.len();
         let values = good.map_or(&[][..], |good| &paths[good].values);
@@ -143,12 +144,12 @@ impl Traffic<'_> {
 
     /// Returns the `steps` that remain if each of the `others` cancels the first one of its kind.
     fn surplus(&self, steps: &[usize], others: &[usize]) -> BTreeSet<usize> {
-        let mut balances: BTreeMap<&str, isize> = BTreeMap::new();
+        let mut balances: VecMap<&str, isize> = VecMap::new();
         for n in others {
-            *balances.entry(&self.messages[*n].kind).or_default() -= 1;
+            *balances.get_or_default(&self.messages[*n].kind) -= 1;
         }
         let remains = |n: &usize| {
-            let balance = balances.entry(&self.messages[*n].kind).or_default();
+            let balance = balances.get_or_default(&self.messages[*n].kind);
             *balance += 1;
             *balance > 0
         };
@@ -195,7 +196,7 @@ impl Traffic<'_> {
         let names: Vec<&str> =
             next.into_iter().chain([last]).flat_map(machines).flatten().map(|it| self.view.name(it)).collect();
         let mut all: Vec<&Outcome> = self.run.faults.iter().filter(|it| it.injected_at.is_some()).collect();
-        all.sort_by_key(|it| {
+        all.order_by(|it| {
             let (start, hit) = (it.injected_at.unwrap_or_default(), it.fault.what.processes());
             let distance = start.saturating_since(last.at).max(last.at.saturating_since(it.healed_at.unwrap_or(start)));
             (!hit.is_empty() && hit.iter().all(|name| !names.contains(&name.as_str())), distance)

@@ -10,7 +10,7 @@ use super::steps::Step;
 use super::{Story, Traffic};
 use crate::secrets::masked;
 use tumult_base::message::{Meaning, Verb};
-use tumult_base::shortened;
+use tumult_base::{OrderBy, VecMap, shortened};
 use tumult_runtime::runtime::Cause;
 
 /// Maximum number of steps of each request or job.
@@ -47,7 +47,7 @@ impl Traffic<'_> {
         faults.retain(|_| hit.is_some() || !conflict.relations.contains(&Relation::StaleRead));
         let mut rows: Vec<Row> = labels.iter().map(|(n, label)| inquiry.row(&steps[*n], label)).collect();
         rows.extend(faults.first().and_then(|fault| self.row_of_fault(fault, &shown)));
-        rows.sort_by_key(|row| row.at);
+        rows.order_by(|row| row.at);
         let has_guess = labels.values().any(|label| label.ends_with('?'));
         let legend = has_guess.then(|| "? marks a step that may belong to another request".to_owned());
         Some(Story {
@@ -88,12 +88,12 @@ impl Inquiry<'_, '_> {
             _ => [None; 2],
         };
         let stale: Vec<usize> = stale.into_iter().flatten().flatten().collect();
-        let mut labels: BTreeMap<usize, (String, bool)> = BTreeMap::new();
+        let mut labels: VecMap<usize, (String, bool)> = VecMap::new();
         for (work, letter) in conflict.work.iter().zip(['A', 'B']) {
             let own = self.chosen(work, &stale).into_iter().map(|n| (n, self.steps[n].origin.is_guess));
             let queued = source(&work.steps, self.steps).map(|write| [self.steps[write].origin.root, write]);
             for (n, is_guess) in own.chain(queued.into_iter().flatten().map(|n| (n, true))) {
-                labels.entry(n).or_insert((String::new(), is_guess)).0.push(letter);
+                labels.get_or_insert(n, (String::new(), is_guess)).0.push(letter);
             }
         }
         labels.into_iter().map(|(n, (letters, is_guess))| (n, if is_guess { letters + "?" } else { letters })).collect()
@@ -129,7 +129,7 @@ impl Inquiry<'_, '_> {
     fn row(&self, step: &Step<'_>, label: &str) -> Row {
         let message = &self.traffic.messages[step.request];
         let mut values: Vec<&str> = step.values.keys().copied().collect();
-        values.sort_by_key(|value| (step.values[value], !self.subject.values.contains(value)));
+        values.order_by(|value| (step.values[value], !self.subject.values.contains(value)));
         let table =
             step.writes.first().or_else(|| step.names.first()).and_then(|name| Some(&name[words(name).next()?]));
         let wanted: Vec<&str> = table.into_iter().chain(values).take(WORDS_MAX).collect();

@@ -1,16 +1,16 @@
 //! Writes a simulated disk to a real folder.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use tumult_base::VecMap;
 use tumult_kernel::disk::{Snapshot, SnapshotEntry as Entry, SnapshotInternals as _};
 
 /// Writes the directories, files and links below `to`, which must be empty or missing.
 pub(super) fn write(snapshot: &Snapshot, to: &Path) -> io::Result<()> {
     let real = |path: &str| to.join(path.trim_start_matches('/'));
     fs::create_dir_all(to)?;
-    let mut links: BTreeMap<&str, &str> = BTreeMap::new();
+    let mut links: VecMap<&str, &str> = VecMap::new();
     for (path, entry) in snapshot.entries() {
         match entry {
             Entry::Dir(_) => fs::create_dir_all(real(path))?,

@@ -178,7 +178,7 @@ fn answer(folder: &Path, position: Position, state: State) {
 /// # Errors
 /// The text completes "failed to …".
 pub fn read<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
-    let parsed = std::fs::read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+    let parsed = std::fs::read_to_string(path).and_then(|text| Ok(serde_json::from_str(&text)?));
     parsed.map_err(|error| format!("read {}: {error}", path.display()))
 }
 

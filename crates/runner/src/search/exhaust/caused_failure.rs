@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::search::subject::Subject;
 use crate::search::token::Token;
-use tumult_base::fixed_words;
+use tumult_base::{OrderBy, fixed_words};
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::SimConfig;
@@ -39,7 +39,7 @@ impl CausedFailure {
                 None => groups.push(caused),
             }
         }
-        groups.sort_by_key(|group| group.failure.kind);
+        groups.order_by(|group| group.failure.kind);
         groups
     }
 }

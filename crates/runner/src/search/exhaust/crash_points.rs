@@ -16,8 +16,8 @@ use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
-use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{OrderBy, Time};
 use tumult_kernel::disk::{CrashMoment, CrashPoint, Lost, merged};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::fault::{Condition, ConditionInternals as _, Plan, PlannedFault, What, When};
@@ -180,7 +180,7 @@ fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
         !points.is_empty(),
         "failed to search crash points: no process changes its disk while a fault can occur; use a workload that writes files"
     );
-    points.sort_by_key(|point| (point.is_of_start_up, is_tried_late(&point.at)));
+    points.order_by(|point| (point.is_of_start_up, is_tried_late(&point.at)));
     points
 }
 

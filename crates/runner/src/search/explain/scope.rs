@@ -8,7 +8,7 @@ use crate::search::padding::Padding;
 use crate::search::runner::{CaseOf, Runner};
 use crate::search::seeds::Cases;
 use crate::search::time_limit::TimeLimit;
-use tumult_base::VecMap;
+use tumult_base::{OrderBy, VecMap};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -81,7 +81,7 @@ pub(in crate::search) fn scope(
     let these =
         if kinds == 1 { "1 signature".to_owned() } else { format!("{kinds} signatures; {alike} with this one") };
     let line = format!("{failing} of {looked_at} seeds {} with {these}", if failing == 1 { "fails" } else { "fail" });
-    others.sort_by_key(|other| Reverse(other.count));
+    others.order_by(|other| Reverse(other.count));
     others.truncate(NAMED);
     for Other { first: (_, config, trace, _), .. } in &mut others {
         // The plan that the portfolio drew is part of the settings now, which changes the trace.

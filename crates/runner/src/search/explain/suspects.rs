@@ -13,8 +13,8 @@ use crate::search::shrink::Shrunk;
 use crate::search::starts::with_other_seed;
 use crate::search::subject::{INSTRUMENT, Subject};
 use crate::search::time_limit::TimeLimit;
-use tumult_base::Seed;
 use tumult_base::collections::HashMap;
+use tumult_base::{OrderBy, Seed};
 use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::Edge;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -91,7 +91,7 @@ pub(in crate::search) fn suspects(
     }
     let mut ranked: Vec<(usize, (u64, Counts))> =
         edges.into_iter().enumerate().filter(|(_, it)| it.1.stands_out(all)).collect();
-    ranked.sort_by_key(|(position, (_, counts))| (counts.rank(), *position));
+    ranked.order_by(|(position, (_, counts))| (counts.rank(), *position));
     let ranked: Vec<(u64, Counts)> = ranked.into_iter().map(|(_, edge)| edge).take(LOCATED_MAX).collect();
     let located = run(&shrunk.config, ranked.iter().map(|(id, _)| *id).collect()).edges;
     let ranked = describe(&ranked, &located, all, &failure.to_string());

@@ -19,6 +19,7 @@ pub use catalogue::Precedent;
 pub(super) use known::EXTENSION;
 pub use known::Known;
 pub use modes::{MODES_OF_FILES, Modes};
+use tumult_base::OrderBy;
 pub use tumult_scenario::audit::Stop;
 use tumult_scenario::fault::FaultKind;
 
@@ -189,7 +190,7 @@ impl Findings {
             finding.runs = finding.runs.saturating_add(covered.runs);
         }
         self.list.push(finding);
-        self.list.sort_by_key(Finding::rank);
+        self.list.order_by(Finding::rank);
     }
 
     /// Adds the cases of another shard.

@@ -1,10 +1,9 @@
 //! Lists findings for a terminal.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use super::{Finding, Findings, Part, Standing};
-use tumult_base::counted;
+use tumult_base::{VecMap, counted};
 
 /// Maximum number of lines of a story.
 const STORY_MAX: usize = 12;
@@ -28,9 +27,9 @@ impl Findings {
 
     /// Says which cases have run, and which remain.
     pub fn extent(&self) -> String {
-        let mut parts = BTreeMap::<Part, [u64; 2]>::new();
+        let mut parts = VecMap::<Part, [u64; 2]>::new();
         for it in &self.coverage {
-            let [tried, planned] = parts.entry(it.part).or_default();
+            let [tried, planned] = parts.get_or_default(it.part);
             (*tried, *planned) = (tried.saturating_add(it.tried), planned.saturating_add(it.planned));
         }
         let share = |(part, [tried, planned]): (Part, [u64; 2])| {

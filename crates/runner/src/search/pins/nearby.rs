@@ -15,7 +15,7 @@ use crate::search::seeds::seed_of;
 use crate::search::shrink::lengthened;
 use crate::search::token::Token;
 use tumult_base::judge::Ledger;
-use tumult_base::{Choices, Drawn, Redraw, Time, VariedChoices as _};
+use tumult_base::{Choices, Drawn, OrderBy, Redraw, Time, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{PlannedFault, When};
 use tumult_scenario::sim::{DRAWN, FaultLimits, OperationPattern, RunOutcome, SimConfig};
@@ -163,7 +163,7 @@ impl<'a> Nearby<'a> {
         let (mut open, mut best) = (vec![Attempt { config, ..start }], None);
         // A quarter is left for other random decisions.
         while self.may_run(self.runs_max * 3 / 4) {
-            open.sort_by_key(|it| (Reverse(it.cost), it.placed));
+            open.order_by(|it| (Reverse(it.cost), it.placed));
             let Some(attempt) = open.pop() else { break };
             let run = self.run(&attempt.config, attempt.placed < landmarks.len());
             let Some(landmark) = landmarks.get(attempt.placed) else {

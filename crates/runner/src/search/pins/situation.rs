@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::Fingerprint;
-use tumult_base::{MessageName, Time, stable_hash};
+use tumult_base::{MessageName, OrderBy, Time, stable_hash};
 use tumult_kernel::trace::{Kind, Record, RecordInternals as _, Recording};
 use tumult_runtime::net::DropReason;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
@@ -73,7 +73,7 @@ impl Situation {
             causes.clear();
         }
         let mut landmarks: Vec<Landmark> = causes.into_iter().filter_map(|it| Landmark::of(it, config, run)).collect();
-        landmarks.sort_by_key(|it| it.at);
+        landmarks.order_by(|it| it.at);
         Self { symptom: hash(failure), landmarks, workloads: workloads(run) }
     }
 
@@ -177,9 +177,8 @@ impl Landmark {
         };
         let mut ranked: Vec<(usize, usize)> =
             (0..events.len()).filter(is_place).map(|n| (self.percent(&context(&events, n)), n)).collect();
-        ranked.sort_by_key(|(percent, n)| {
-            (Reverse(*percent), events[*n].record.at.as_nanos().abs_diff(self.at.as_nanos()))
-        });
+        ranked
+            .order_by(|(percent, n)| (Reverse(*percent), events[*n].record.at.as_nanos().abs_diff(self.at.as_nanos())));
         Some(ranked.into_iter().filter_map(move |(percent, n)| {
             let (mut fault, gap) = (fault.clone(), gap(&events, n));
             let delay = Duration::from_nanos(self.delay_ns).min(gap.saturating_sub(Duration::from_nanos(1)));

@@ -7,7 +7,7 @@ use std::io::{self, BufRead as _, BufReader};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use tumult_base::stable_hash;
+use tumult_base::{OrderBy, stable_hash};
 use tumult_runtime::runtime::executables::PROCESSOR;
 
 /// Maximum number of files in a token: 256 characters.
@@ -21,7 +21,7 @@ impl FileHashes {
     /// Hashes the files with these paths. If there are too many, the last libraries are left out.
     pub(crate) fn of(paths: &[String]) -> Self {
         let mut paths: Vec<_> = paths.iter().enumerate().collect();
-        paths.sort_by_key(|(position, path)| (name_of(path).ends_with(LIBRARY), *position));
+        paths.order_by(|(position, path)| (name_of(path).ends_with(LIBRARY), *position));
         Self(paths.into_iter().filter_map(|(_, path)| entry(path)).take(FILES_MAX).collect())
     }
 

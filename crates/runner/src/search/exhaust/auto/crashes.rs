@@ -8,7 +8,7 @@ use super::{Case, Survey};
 use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time};
 use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
@@ -26,7 +26,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
     points.retain(|point| {
         is_tested(survey, point.at.process) && survey.focus.includes_moment(point.at.process, time(point))
     });
-    points.sort_by_key(|point| (point.at.process, time(point)));
+    points.order_by(|point| (point.at.process, time(point)));
     let work = |point: &Point| (point.at.process, survey.work_of(point.at.process, Some(time(point))));
     let named: Vec<_> = points.iter().map(|point| (work(point), point)).collect();
     let pieces =
@@ -46,7 +46,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
         }
     }
     // Within a pass, each run continues from the snapshot of the one before it.
-    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.order_by(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, case)| case).collect()
 }
 
@@ -61,7 +61,7 @@ fn spread<T>(items: &[T]) -> Vec<(usize, &T)> {
     let passes = items.len().div_ceil(FIRST_POINTS).next_power_of_two().ilog2();
     let pass = |index: usize| passes.saturating_sub(index.trailing_zeros()) as usize;
     let mut all: Vec<_> = items.iter().rev().enumerate().map(|(index, item)| (pass(index), item)).collect();
-    all.sort_by_key(|(pass, _)| *pass);
+    all.order_by(|(pass, _)| *pass);
     all
 }
 

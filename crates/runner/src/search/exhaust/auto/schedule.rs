@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use tumult_base::VecMap;
+
 use super::Case;
 use crate::search::findings::{Coverage, Part};
 
@@ -86,12 +88,12 @@ impl Schedule {
     }
 
     pub(super) fn coverage(&self) -> Vec<Coverage> {
-        let mut all = BTreeMap::<(Part, &str, String), [u64; 3]>::new();
+        let mut all = VecMap::<(Part, &str, String), [u64; 3]>::new();
         for (index, case) in self.cases.values().flat_map(|cases| cases.iter().enumerate()) {
             let fault = case.faults().next().filter(|_| case.part.is_directed());
             let fault = fault.map_or_else(|| "random".into(), |fault| fault.what.kind().to_string());
             let ([planned, tried, failed], done) =
-                (all.entry((case.part, &case.work, fault)).or_default(), &self.done[&case.part]);
+                (all.get_or_default((case.part, &case.work, fault)), &self.done[&case.part]);
             *planned += 1;
             *tried += u64::from(index < done.tried);
             *failed += u64::from(done.failed.contains(&index));

@@ -11,8 +11,8 @@ use crate::search::exhaust::requests::audit::flows;
 use crate::search::exhaust::requests::{Focus, Oracle};
 use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
-use tumult_base::Time;
 use tumult_base::judge::Obligation;
+use tumult_base::{OrderBy, Time};
 use tumult_scenario::audit::{Flow, Tolerance};
 use tumult_scenario::fault::{FaultKind, PlannedFault};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -58,7 +58,7 @@ impl<'a> Survey<'a> {
                 ranked.push((*ranks.entry(case.part).and_modify(|rank| *rank += 1).or_default(), case));
             }
         }
-        ranked.sort_by_key(|(rank, case)| (case.part, *rank));
+        ranked.order_by(|(rank, case)| (case.part, *rank));
         let (all, (_, shard)) =
             (self.near_pins(ranked.into_iter().map(|(_, case)| case).collect()), self.search.only_case());
         let mut parts = BTreeMap::<Part, Vec<Case>>::new();

@@ -26,7 +26,7 @@ pub use list::{search_causes, why_not_started};
 use survey::{Loss, State, Subject, Survey};
 use tried::Tried;
 use tumult_base::judge::Obligation;
-use tumult_base::{Probability, Time};
+use tumult_base::{OrderBy, Probability, Time};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Plan, What};
 use tumult_scenario::sim::{SearchOptions, SimConfig, SourceLines};
@@ -218,7 +218,7 @@ impl CauseSearch<'_> {
             let states = self.extent.add_point(point, &mut self.search.state.ledger());
             all.extend(states.iter().map(|lost| (n, lost.clone())));
         }
-        all.sort_by_key(|(point, _)| is_tried_late(&survey.points[*point]));
+        all.order_by(|(point, _)| is_tried_late(&survey.points[*point]));
         all.into()
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::crash_points::with_fault;
 use crate::report::{FileChange, RunView};
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time};
 use tumult_kernel::disk::{Action, CrashPoint, Lost, PendingOperation, merged};
 use tumult_scenario::fault::What;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -100,7 +100,7 @@ impl Survey {
         let later = pending.operations.iter().filter(|of| pending.has_ordered_names && is_later(of));
         let later: Vec<Loss> = later.map(|of| Loss { event: of.event, parts: vec![0] }).collect();
         losses.extend(later);
-        losses.sort_by_key(|loss| std::cmp::Reverse(loss.event));
+        losses.order_by(|loss| std::cmp::Reverse(loss.event));
         losses
     }
 

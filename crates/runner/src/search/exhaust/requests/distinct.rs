@@ -1,12 +1,11 @@
 //! [`Requests`]: finds the distinct requests of a run, and for each the condition that recognizes it in other runs.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
-use tumult_base::shortened;
+use tumult_base::{VecSet, shortened};
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
 use tumult_scenario::requests::{Exchange, Pattern, transactions};
 use tumult_scenario::sim::RunOutcome;
@@ -56,7 +55,7 @@ impl<'a> Requests<'a> {
     }
 
     fn within(run: &'a RunOutcome, period: &'a Range<u64>) -> Self {
-        let (exchanges, mut known) = (&run.listing.exchanges, BTreeSet::new());
+        let (exchanges, mut known) = (&run.listing.exchanges, VecSet::new());
         let mut ended = vec![vec![]; exchanges.len()];
         for transaction in transactions(exchanges).iter().filter(|it| it.has_ended()) {
             ended[transaction.end().exchanges[1]].extend(transaction.operations());

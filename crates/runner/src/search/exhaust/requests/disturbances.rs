@@ -9,7 +9,7 @@ use super::plain_test::PLAIN_TEST;
 use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::walk::Trial;
 use crate::search::subject::Subject;
-use tumult_base::Time;
+use tumult_base::{Time, VecSet};
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Rejection;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, since_start_up};
@@ -88,7 +88,7 @@ pub(super) fn at_requests<'a>(
     chosen: impl Iterator<Item = &'a Request<'a>>,
     oracle: Oracle,
 ) -> Vec<Place> {
-    let mut known = BTreeSet::new();
+    let mut known = VecSet::new();
     let place = |request: &Request<'_>| {
         // Before its reply, a request does not differ from one with another result.
         let is_new = [

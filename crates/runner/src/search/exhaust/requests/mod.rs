@@ -53,7 +53,7 @@ pub(in crate::search) use remains::{HALF_STARTED, Restarts};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_base::{Time, counted};
+use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
@@ -143,7 +143,7 @@ impl Search {
         }
         if end == End::Failed {
             // A test that only passes on the injected error must not get the report.
-            walk.digests[1..].sort_by_key(|(_, run)| plain_test::failed_test(run).map(|failure| failure.kind));
+            walk.digests[1..].order_by(|(_, run)| plain_test::failed_test(run).map(|failure| failure.kind));
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)
@@ -250,7 +250,7 @@ fn in_recovery(run: &RunOutcome, focus: &Focus<'_>, usual: &BTreeSet<Shape>, ora
     let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
     let Some(disturbed) = later.next() else { return vec![] };
     let fault_at = run.listing.fault.as_ref().and_then(|it| it.injected_at);
-    let mut known = BTreeSet::new();
+    let mut known = VecSet::new();
     let is_of_recovery = |it: &&Request<'_>| {
         let is_unusual = !usual.contains(&it.shape) || it.shape.unanswered() == disturbed.shape.unanswered();
         Some(it.exchange.sent) >= fault_at && is_unusual && focus.includes(it.index) && known.insert(it.shape.clone())

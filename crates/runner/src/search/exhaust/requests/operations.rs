@@ -1,17 +1,17 @@
 //! The faults of the daily operation of a service: shutdowns, corrections of the clock, and surges of load.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::distinct::{Moment, Requests};
 use super::disturbances::{DOWNTIME, Disturbance, Place, SHORT, planned};
 use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::auto::{CLOCK_STEP_NS, SURGE, Survey};
+use tumult_base::VecSet;
 use tumult_scenario::fault::What;
 
 /// Returns a shutdown of each machine in each kind of its work. Its other faults come at its first request.
 pub(super) fn places(requests: &Requests<'_>, survey: &Survey<'_>) -> Vec<Place> {
-    let (mut places, mut machines, mut shutdowns) = (vec![], BTreeSet::new(), BTreeSet::new());
+    let (mut places, mut machines, mut shutdowns) = (vec![], VecSet::new(), VecSet::new());
     let chosen = requests.all.iter().filter(|it| it.is_sent && it.is_answered && survey.focus.includes(it.index));
     for request in chosen.filter(|it| it.is_first && !only_prepares(it.exchange) && !ends_session(it.exchange)) {
         let (exchange, mut faults) = (request.exchange, Vec::<(&str, What, Duration)>::new());

@@ -5,6 +5,7 @@
 
 use super::disturbances::Place;
 use crate::search::exhaust::walk::Trial;
+use tumult_base::OrderBy;
 use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::sim::PlannedFaultInternals as _;
 
@@ -14,7 +15,7 @@ pub(super) fn trials(places: &[Place], first: usize) -> Vec<Trial> {
     for (index, place) in places.iter().enumerate().skip(first) {
         let mut faults: Vec<_> = place.disturbances.iter().map(|it| &it.fault).enumerate().collect();
         if place.is_urgent {
-            faults.sort_by_key(|(_, fault)| rank_at_write(fault));
+            faults.order_by(|(_, fault)| rank_at_write(fault));
         }
         for (turn, (number, fault)) in faults.into_iter().enumerate() {
             // Runs share a snapshot only if they have the same startup.
@@ -22,7 +23,7 @@ pub(super) fn trials(places: &[Place], first: usize) -> Vec<Trial> {
             all.push((key, (index, number)));
         }
     }
-    all.sort_by_key(|(key, _)| *key);
+    all.order_by(|(key, _)| *key);
     all.into_iter().map(|(_, trial)| trial).collect()
 }
 

@@ -1,12 +1,12 @@
 //! The faults that depend on all occurrences of a request: at the end of a batch, in a long poll, and for a long time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests};
 use super::disturbances::{DOWNTIME, Disturbance, LONG, Oracle, Place, SHORT, planned};
 use super::shape::{Shape, ends_session, may_write, only_prepares};
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time, VecMap};
 use tumult_scenario::fault::What;
 
 /// A pause ends a batch if it exceeds the longest pause divided by this number.
@@ -35,12 +35,12 @@ pub(super) fn in_series<'a>(
     if oracle == Oracle::Comparison {
         return vec![];
     }
-    let mut by_shape = BTreeMap::<Shape, Vec<_>>::new();
+    let mut by_shape = VecMap::<Shape, Vec<_>>::new();
     for request in chosen.filter(|it| it.is_sent && !only_prepares(it.exchange) && !ends_session(it.exchange)) {
-        by_shape.entry(request.shape.unanswered()).or_default().push(request);
+        by_shape.get_or_default(request.shape.unanswered()).push(request);
     }
     let mut all: Vec<Series<'_>> = by_shape.into_values().map(|all| Series { requests, all, oracle }).collect();
-    all.sort_by_key(|series| series.all[0].index);
+    all.order_by(|series| series.all[0].index);
     let (mut places, mut stopped) = (vec![], BTreeSet::new());
     for series in all {
         if oracle.covers(requests.run, series.all[0].exchange.sender) {

@@ -1,11 +1,11 @@
 //! Finds the flows of a run. If its clients have recorded none, each kind of their requests is a flow of one step.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::super::races::http::status;
 use super::super::shape::{ends_session, main_message, main_reply, only_prepares, outline};
 use tumult_base::message::Meaning;
-use tumult_base::{fixed_words, is_value, shortened, stable_hash};
+use tumult_base::{VecMap, fixed_words, is_value, shortened, stable_hash};
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, SAFE_METHODS, Step};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
@@ -19,7 +19,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
     if !observations.flows.is_empty() {
         return observations.flows.clone();
     }
-    let mut passes = BTreeMap::<(u32, String), Vec<Pass>>::new();
+    let mut passes = VecMap::<(u32, String), Vec<Pass>>::new();
     let requests = run.listing.exchanges.iter().filter(|it| observations.clients.contains(&it.sender));
     for request in requests.filter(|it| !only_prepares(it) && !ends_session(it)) {
         let Some(words) = name_of(request) else { continue };
@@ -28,7 +28,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         let failure = Some(answer_to(request)).filter(|answer| *answer != Answer::Expected);
         let failure = failure.map(|answer| Reading { answer, echo: BTreeSet::new(), text });
         let pass = Pass { number: identity_of(request), sent: vec![sent], failure, ..Pass::default() };
-        passes.entry((request.sender, words)).or_default().push(pass);
+        passes.get_or_default((request.sender, words)).push(pass);
     }
     let flow = |((client, words), passes): ((u32, String), _)| {
         let step = Step { is_read: is_read(&words), words, is_specific: false };

@@ -18,6 +18,7 @@ use super::references::{References, run_plainly, unrecorded};
 use super::revision::record_finding;
 use crate::search::runner::Runner;
 use effects::Laws;
+use tumult_base::OrderBy;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::{Cause, Failure, intern_str};
 use tumult_scenario::audit::{Flow, Step};
@@ -124,7 +125,7 @@ impl Auditor {
         }
         anomalies.extend(of_effects);
         // The others mostly follow from the gravest one.
-        anomalies.sort_by_key(|it| (!it.is_reliable, CHECKS.iter().position(|id| *id == it.id)));
+        anomalies.order_by(|it| (!it.is_reliable, CHECKS.iter().position(|id| *id == it.id)));
         for Anomaly { id, title, what, is_reliable } in anomalies {
             if !is_reliable {
                 run.ledger.miss(Obligation::Outcome, &title, &|| format!("{title}: {what}"));

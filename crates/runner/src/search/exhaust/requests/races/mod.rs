@@ -38,7 +38,7 @@ use crate::search::runner::Runner;
 use lines::describe_pair;
 pub(in crate::search) use staging::Races;
 use tumult_base::judge::Obligation;
-use tumult_base::{Time, counted};
+use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
@@ -126,7 +126,7 @@ impl Search {
         let pairs = races.chunk_by(|one, next| one.script.parties == next.script.parties).count();
         let share = if walk.done < races.len() { format!("{} of ", walk.done) } else { String::new() };
         let extent = format!("{share}{} of {}", counted(races.len(), "race"), counted(pairs, "pair"));
-        let mut known = BTreeSet::new();
+        let mut known = VecSet::new();
         let failures =
             walk.failures().filter_map(|((race, _), run)| Some((&races[race], run, run.failure.as_deref()?)));
         let causes: Vec<_> =
@@ -171,7 +171,7 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
         }
     }
     // Most published races need only a copy. A race of the startup cannot continue from a snapshot.
-    races.sort_by_key(|race| (race.script.is_in_startup, !race.script.is_symmetric()));
+    races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric()));
     races
 }
 

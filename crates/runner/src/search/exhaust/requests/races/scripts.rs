@@ -8,6 +8,7 @@ use super::footprint::{Footprint, touches_data};
 use super::http;
 use super::units::{Origin, Unit};
 use super::workload::Workload;
+use tumult_base::VecSet;
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::{Hold, Order, Party, RawRequest, Script, Work};
 
@@ -100,7 +101,7 @@ impl Workload<'_> {
     /// Returns the requests of the workload that read the data of a race.
     fn probes(&self, held: &Unit, footprint: &Footprint) -> Vec<Party> {
         let readers = self.kinds.iter().filter(|kind| kind.only_reads && kind.footprint.conflicts_with(footprint));
-        let mut sent = BTreeSet::new();
+        let mut sent = VecSet::new();
         let own = self.kind_of(held).only_reads.then_some(held);
         let all = own.into_iter().chain(readers.filter_map(|kind| self.partner(held, kind)));
         let probe = |unit: &Unit| {

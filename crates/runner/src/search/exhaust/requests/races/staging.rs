@@ -1,6 +1,5 @@
 //! [`Races`]: gives a run the script for the race that its fault names, and has the race judged.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::super::references::{References, run_plainly, unrecorded};
@@ -8,7 +7,7 @@ use super::referee::{Referee, Reference};
 use super::workload::Workload;
 use super::{is_race, take_turns};
 use crate::search::runner::Runner;
-use tumult_base::Seed;
+use tumult_base::{Seed, VecMap};
 use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::races::{Hold, Script, Staging};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -17,7 +16,7 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 #[derive(Debug, Default)]
 pub(in crate::search) struct Races {
     /// The stagings for the settings that have none, such as those of a token or of a test that declares a race.
-    known: Mutex<BTreeMap<Seed, Vec<(SimConfig, Staging)>>>,
+    known: Mutex<VecMap<Seed, Vec<(SimConfig, Staging)>>>,
     references: References<Reference>,
 }
 
@@ -47,7 +46,7 @@ impl Races {
             let script = script_of(&run_plainly(runner, &in_turns));
             let staging = Staging { script, ..*in_turns.search.staging.expect("its requests take turns") };
             let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-            known.entry(config.seed).or_default().push((unrecorded(config), staging));
+            known.get_or_default(config.seed).push((unrecorded(config), staging));
         }
         self.staged(config)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::super::distinct::is_starting;
 use super::super::shape::main_message;
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time, VecMap};
 use tumult_scenario::requests::{Exchange, Route};
 use tumult_scenario::sim::RunOutcome;
 
@@ -74,7 +74,7 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let claimed: BTreeSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
     // A command that sends requests is a workload, and not a piece of work.
     let command = record.test.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
-    let mut latest = BTreeMap::<u32, usize>::new();
+    let mut latest = VecMap::<u32, usize>::new();
     for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
         let is_start = Some(call.sender) == command || is_starting(run, call);
         let origin = if is_start { Origin::Start } else { Origin::Background };
@@ -96,7 +96,7 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
             });
         }
     }
-    units.sort_by_key(|unit| unit.start);
+    units.order_by(|unit| unit.start);
     units
 }
 

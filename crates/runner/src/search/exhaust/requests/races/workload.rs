@@ -8,7 +8,7 @@ use super::footprint::{Footprint, has_synced, touches_data};
 use super::http;
 use super::units::{self, Origin, Unit};
 use tumult_base::message::Verb;
-use tumult_base::{is_value, words};
+use tumult_base::{OrderBy, VecMap, is_value, words};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::Hold;
 use tumult_scenario::requests::{Exchange, Pattern};
@@ -40,7 +40,7 @@ pub(super) struct Kind {
 impl<'a> Workload<'a> {
     pub(super) fn of(run: &'a RunOutcome) -> Self {
         let (all, units) = (&run.listing.exchanges, units::of(run));
-        let mut kinds = BTreeMap::<_, Kind>::new();
+        let mut kinds = VecMap::<_, Kind>::new();
         for (index, unit) in units.iter().enumerate() {
             let footprint = Footprint::of(&unit.calls, &run.listing);
             let is_request = matches!(unit.origin, Origin::Request | Origin::CrowdedRequest);
@@ -48,14 +48,14 @@ impl<'a> Workload<'a> {
             let calls = unit.calls.iter().map(|call| &all[*call]).filter(|call| touches_data(call));
             let calls: BTreeSet<String> = calls.map(kind_of_call).collect();
             let owner = (!is_request).then_some((unit.origin, unit.process));
-            let kind = kinds.entry((owner, request.clone(), calls, footprint.written.clone())).or_default();
+            let kind = kinds.get_or_default((owner, request.clone(), calls, footprint.written.clone()));
             kind.only_reads = http::is_safe(&all[unit.start].bytes) && !footprint.changes_tables;
             kind.request = request;
             kind.footprint.extend(&footprint);
             kind.units.push(index);
         }
         let mut kinds: Vec<Kind> = kinds.into_values().collect();
-        kinds.sort_by_key(|kind| (kind.only_reads || kind.footprint.written.is_empty(), kind.units[0]));
+        kinds.order_by(|kind| (kind.only_reads || kind.footprint.written.is_empty(), kind.units[0]));
         Self { run, units, kinds }
     }
 
@@ -199,7 +199,7 @@ impl<'a> Workload<'a> {
         }
         holds.reverse();
         // A race without a wait for a lock is easier to understand.
-        holds.sort_by_key(|(call, _)| self.exchange(*call).operations().any(|it| it.verb == Verb::Commit));
+        holds.order_by(|(call, _)| self.exchange(*call).operations().any(|it| it.verb == Verb::Commit));
         // A handler can change its own memory after its last call.
         let last =
             calls().next_back().filter(|it| held.origin == Origin::Request && self.exchange(*it).reply.is_some());

@@ -1,0 +1,56 @@
+//! [`OrderBy`]: a stable sort that is fast to compile.
+
+use std::cmp::Ordering;
+
+/// Sorts slices with one shared copy of the sorting algorithm.
+///
+/// Each call of `sort_by_key` makes the compiler generate the whole algorithm again, which is 20 kB of code in a debug
+/// build. This sort gives the same order, but compares through a pointer: use it outside the simulation's hot paths.
+pub trait OrderBy<T> {
+    /// Sorts the items by their keys. Items with equal keys keep their order.
+    fn order_by<K: Ord>(&mut self, key: impl FnMut(&T) -> K);
+}
+
+impl<T> OrderBy<T> for [T] {
+    fn order_by<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
+        for (a, b) in sorting_swaps(self.len(), &mut |a, b| key(&self[a]).cmp(&key(&self[b]))) {
+            self.swap(a, b);
+        }
+    }
+}
+
+/// Returns the swaps that sort `len` items, which `compare` receives as their original positions.
+fn sorting_swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<(usize, usize)> {
+    // The position from which each place gets its item.
+    let mut sources: Vec<usize> = (0..len).collect();
+    sources.sort_by(|a, b| compare(*a, *b));
+    let mut swaps: Vec<(usize, usize)> = vec![];
+    for start in 0..len {
+        // Follows one cycle of the permutation, and marks its places as finished.
+        let mut place = start;
+        while sources[place] != start {
+            let source = std::mem::replace(&mut sources[place], place);
+            swaps.push((place, source));
+            place = source;
+        }
+        sources[place] = place;
+    }
+    swaps
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::OrderBy;
+
+    proptest! {
+        #[test]
+        fn order_is_that_of_the_stable_sort(items in prop::collection::vec((0..8_u8, any::<u8>()), 0..60)) {
+            let (mut ordered, mut sorted) = (items.clone(), items);
+            ordered.order_by(|(key, _)| *key);
+            sorted.sort_by_key(|(key, _)| *key);
+            prop_assert_eq!(ordered, sorted);
+        }
+    }
+}
