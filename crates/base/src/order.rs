@@ -13,9 +13,14 @@ pub trait OrderBy<T> {
 
 impl<T> OrderBy<T> for [T] {
     fn order_by<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
-        for (a, b) in sorting_swaps(self.len(), &mut |a, b| key(&self[a]).cmp(&key(&self[b]))) {
-            self.swap(a, b);
-        }
+        sort_with(self, &mut |a, b| key(a).cmp(&key(b)));
+    }
+}
+
+/// Sorts `items` by `compare`. Equal items keep their order.
+pub(crate) fn sort_with<T>(items: &mut [T], compare: &mut dyn FnMut(&T, &T) -> Ordering) {
+    for (a, b) in sorting_swaps(items.len(), &mut |a, b| compare(&items[a], &items[b])) {
+        items.swap(a, b);
     }
 }
 

@@ -1,13 +1,13 @@
 //! The facts by which `search = "auto"` chooses its faults, and judges a run that declares no checks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::fault::FaultKind;
-use tumult_base::Time;
+use tumult_base::{Time, VecSet};
 
 /// The methods of HTTP that only ask for data.
 pub const SAFE_METHODS: [&str; 6] = ["GET", "HEAD", "OPTIONS", "PROPFIND", "QUERY", "REPORT"];
@@ -76,9 +76,9 @@ pub struct Tolerance {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Observations {
     /// The processes that use the system.
-    pub clients: BTreeSet<u32>,
+    pub clients: VecSet<u32>,
     /// The ready-made servers, whose own files are not under test.
-    pub dependencies: BTreeSet<u32>,
+    pub dependencies: VecSet<u32>,
     /// The processes that would follow a surge.
     pub surging: Vec<u32>,
     /// `None` if the test declares no random faults.
@@ -154,7 +154,7 @@ pub struct Reading {
     /// Its kind.
     pub answer: Answer,
     /// Those of its words that the flow itself has written. Times and generated IDs are never among them.
-    pub echo: BTreeSet<String>,
+    pub echo: VecSet<String>,
     /// Its description.
     pub text: String,
 }

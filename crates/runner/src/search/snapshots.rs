@@ -3,7 +3,6 @@
 //! Searches make similar runs in a row, so a run takes its snapshot where it parts from the run before it. No search needs to
 //! know of that. A snapshot belongs to one worker, and ends with it.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::builder::Search;
@@ -11,7 +10,7 @@ use super::found::Found;
 use super::main_loop::worker_action;
 use super::padding::Padding;
 use super::worker::SearchPosition;
-use tumult_base::{Bytes, Key, Seed, Time};
+use tumult_base::{Bytes, Key, Seed, Time, VecSet};
 use tumult_interpose::fork::{SLOTS, Slots};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::snapshots::{Position, Snapshot, Wanted};
@@ -79,8 +78,8 @@ pub(super) struct Snapshots {
     /// The bytes that they keep.
     pub(super) size: u64,
     /// The seeds of the runs that have taken one, and of those that have continued from one.
-    pub(super) taken_by: BTreeSet<Seed>,
-    pub(super) continued_by: BTreeSet<Seed>,
+    pub(super) taken_by: VecSet<Seed>,
+    pub(super) continued_by: VecSet<Seed>,
     /// Whether any run has had executables. Other runs are short, and may depend on the addresses of the simulator's heap.
     pub(super) has_executables: bool,
     pub(super) continued_runs: u64,

@@ -9,7 +9,7 @@ mod director;
 mod script;
 mod stage;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -19,20 +19,20 @@ use crate::data::Dumps;
 use crate::requests::Route;
 pub use script::{Hold, Order, Party, RawRequest, Script, Side, Work};
 pub(crate) use stage::Stage;
-use tumult_base::Time;
+use tumult_base::{Time, VecSet};
 
 /// The settings of a run that belongs to a race.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Staging {
     /// The routes from clients to services. Their requests take turns, and can be copied.
-    pub entrances: BTreeSet<Route>,
+    pub entrances: VecSet<Route>,
     /// The race, or the reason for which the run skips a fault that asks for one.
     pub script: Result<Script, String>,
 }
 
 impl Staging {
     /// Returns the settings of an undisturbed run.
-    pub fn without_race(entrances: BTreeSet<Route>) -> Box<Self> {
+    pub fn without_race(entrances: VecSet<Route>) -> Box<Self> {
         Box::new(Self { entrances, script: Err(String::new()) })
     }
 }
@@ -45,7 +45,7 @@ pub struct Record {
     /// The process and the time of each sync, in a run without a script.
     pub syncs: Vec<(u32, Time)>,
     /// The servers whose data can be read.
-    pub readable: BTreeSet<u32>,
+    pub readable: VecSet<u32>,
     /// The properties of the test.
     pub test: TestProperties,
     /// The index of the call for which the fault of a race has waited.

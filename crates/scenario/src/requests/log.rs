@@ -1,13 +1,13 @@
 //! [`Log`]: pairs the writes of clients and servers to requests and their replies.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Decoder, Pairing};
 use tumult_base::message::{Meaning, Message, Operation, Session};
-use tumult_base::{Time, shortened};
+use tumult_base::{Time, VecSet, shortened};
 use tumult_kernel::net::tcp::{StreamId, Write};
 
 /// The writes of a client form one request if they lie within this time, and no reply separates them.
@@ -135,7 +135,7 @@ pub(crate) struct Log {
     /// Number of all writes, and so the position of the next one.
     pub(crate) writes: u64,
     /// The routes whose bytes are kept.
-    pub(crate) kept: BTreeSet<Route>,
+    pub(crate) kept: VecSet<Route>,
 }
 
 impl Log {

@@ -1,9 +1,9 @@
 //! [`Conflict`]: the one or two requests or jobs that have most probably written the wrong data.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use tumult_base::{OrderBy, VecMap};
+use tumult_base::{OrderBy, VecMap, VecSet};
 
 use super::Traffic;
 use super::message::is_value;
@@ -182,7 +182,7 @@ impl<'a> Inquiry<'_, 'a> {
 
     /// Returns whether some work concerns the rows that another has read.
     fn has_row(&self, work: &Work<'_>, read: &Step<'_>) -> bool {
-        let wanted: BTreeSet<&str> = read.varying().collect();
+        let wanted: VecSet<&str> = read.varying().collect();
         let mut alike = self.of(&work.steps).filter(|step| !step.names.is_disjoint(&read.names));
         alike.any(|step| {
             let has_same_rows = read.results().next().is_some() && step.results().eq(read.results());

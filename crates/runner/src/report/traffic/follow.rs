@@ -4,13 +4,13 @@
 //! that only this request has there. A long ID counts in any message. A number counts only in a field that carries the
 //! numbers of the other requests too, since 64 is also a length, or the ID of another job.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::message::{KIND_WORDS, Message, fixed_words, is_value, words};
 use super::steps::Step;
 use super::{REACTION_MAX, Traffic};
-use tumult_base::VecMap;
+use tumult_base::{VecMap, VecSet};
 use tumult_runtime::runtime::requests::Requests;
 
 /// A value of this length, with a letter, does not occur twice by chance.
@@ -26,7 +26,7 @@ type Occurrences<'a> = BTreeMap<&'a str, Vec<usize>>;
 /// The messages of one request, by their indexes, and the values that connect them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Path<'a> {
-    pub(super) messages: BTreeSet<usize>,
+    pub(super) messages: VecSet<usize>,
     pub(super) values: Vec<&'a str>,
 }
 
@@ -68,7 +68,7 @@ impl Traffic<'_> {
             let matches: Vec<_> = equal.copied().filter(|(_, id)| !later(field, id).is_empty()).collect();
             let best = self.source_of(field, &matches);
             for (_, id) in matches.iter().filter(|(source, id)| Some(*source) == best || is_long(id.value)) {
-                paths[id.request].messages.extend(later(field, id));
+                paths[id.request].messages.extend(later(field, id).iter().copied());
                 paths[id.request].values.push(id.value);
             }
         }
@@ -76,7 +76,7 @@ impl Traffic<'_> {
         let travels =
             |ids: &&Vec<Id<'_>>| ids.iter().filter(|id| paths[id.request].values.contains(&id.value)).count() > 1;
         for id in sources.iter().filter(travels).flatten().collect::<Vec<_>>() {
-            paths[id.request].messages.extend(&id.messages);
+            paths[id.request].messages.extend(id.messages.iter().copied());
             paths[id.request].values.push(id.value);
         }
         paths
@@ -203,7 +203,7 @@ fn ids<'a>(field: &Occurrences<'a>, owners: &[Owner]) -> Vec<Id<'a>> {
             _ => shared += messages.len(),
         }
     }
-    let requests: BTreeSet<usize> = ids.iter().map(|id| id.request).collect();
+    let requests: VecSet<usize> = ids.iter().map(|id| id.request).collect();
     if 2 * shared > ids.len() || requests.len() < MATCHES_MIN { vec![] } else { ids }
 }
 

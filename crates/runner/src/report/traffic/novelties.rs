@@ -2,8 +2,6 @@
 //!
 //! Code that handles an error has not run until then. A new connection is no novelty if it repeats the start-up.
 
-use std::collections::BTreeSet;
-
 use super::message::{KIND_WORDS, Message, fixed_words};
 use super::{Story, Traffic, seconds};
 use tumult_base::{OrderBy, Time, VecMap, VecSet, shortened};
@@ -72,7 +70,7 @@ impl Traffic<'_> {
         let is_own = |it: &&Message| it.is_request() && hit.iter().any(|name| *name == self.view.name(it.from));
         let (before, after): (Vec<&Message>, Vec<_>) =
             self.messages.iter().filter(is_own).partition(|it| Some(it.at) < outcome.injected_at);
-        let old: BTreeSet<Option<u64>> = before.iter().map(|it| it.connection()).collect();
+        let old: VecSet<Option<u64>> = before.iter().map(|it| it.connection()).collect();
         let next = after.into_iter().filter(|it| old.contains(&it.connection())).take(CONTINUED_MAX);
         next.map(|it| (it, "then sent", None)).chain(before.last().map(|it| (*it, "had sent", None))).collect()
     }

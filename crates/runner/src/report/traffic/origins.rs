@@ -4,12 +4,11 @@
 //! tasks is running, so no single sign decides that.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::steps::Step;
 use super::{SLACK, Traffic};
-use tumult_base::{OrderBy, VecMap};
+use tumult_base::{OrderBy, VecMap, VecSet};
 use tumult_kernel::trace::{Effects, Kind};
 
 /// A server is taken to work for this long on a request that it never answers.
@@ -49,7 +48,7 @@ struct Open<'a> {
     start: usize,
     latest: Option<usize>,
     /// The kinds with which its transactions have begun. A round ends before one of them recurs.
-    kinds: BTreeSet<&'a str>,
+    kinds: VecSet<&'a str>,
     /// Whether it may have gained or missed a step.
     is_guess: bool,
 }
@@ -67,7 +66,7 @@ struct Question<'s, 'a> {
     steps: &'s [Step<'a>],
     first: usize,
     kind: Option<&'a str>,
-    values: BTreeSet<&'a str>,
+    values: VecSet<&'a str>,
 }
 
 impl Traffic<'_> {
@@ -85,7 +84,7 @@ impl Traffic<'_> {
                 steps[*n].origin = origin;
             }
             if let Some(link) = message.link.as_ref().filter(|link| !link.is_lost) {
-                let request = Open { start: first, latest: None, kinds: BTreeSet::new(), is_guess: false };
+                let request = Open { start: first, latest: None, kinds: VecSet::new(), is_guess: false };
                 machines.get_or_default(link.to).requests.push(request);
             }
         }
@@ -218,7 +217,7 @@ fn number(value: &str) -> &str {
 pub(super) fn source(round: &[usize], steps: &[Step<'_>]) -> Option<usize> {
     round.iter().filter(|n| steps[**n].origin.parent.is_none()).find_map(|n| {
         let fetch = &steps[*n];
-        let job: BTreeSet<&str> = fetch.returned(1).filter(|word| tumult_base::is_value(word)).collect();
+        let job: VecSet<&str> = fetch.returned(1).filter(|word| tumult_base::is_value(word)).collect();
         let shared = |write: &Step<'_>| write.rare().filter(|value| job.contains(value)).count();
         let is_source = |write: &Step<'_>| {
             write.origin.parent.is_some() && !write.writes.is_disjoint(&fetch.names) && shared(write) > 0

@@ -2,11 +2,9 @@
 //!
 //! The server may still execute that request, so the next one can get its reply, or run within its transaction.
 
-use std::collections::BTreeSet;
-
 use super::message::Message;
 use super::{Traffic, seconds};
-use tumult_base::{Time, VecMap};
+use tumult_base::{Time, VecMap, VecSet};
 
 /// A client has given up, and does not merely send two requests at once, if it has waited this many times as long as usual.
 const PATIENCE: u32 = 10;
@@ -20,7 +18,7 @@ impl Traffic<'_> {
         let mut latest: VecMap<Option<u64>, &Message> = VecMap::new();
         let mut usual: VecMap<&str, Vec<Pair<'_>>> = VecMap::new();
         // A client that leaves several requests unanswered does so by design.
-        let mut pipelined = BTreeSet::new();
+        let mut pipelined = VecSet::new();
         for next in self.messages.iter().filter(|it| it.is_request() && it.is_decoded()) {
             let Some(request) = latest.insert(next.connection(), next) else { continue };
             let earlier = usual.get_or_default(&request.kind);

@@ -1,12 +1,12 @@
 //! [`Step`]: a call with its reply, its transaction, and the data that it names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::Traffic;
 use super::message::{Message, Part, words};
 use super::origins::Origin;
 use tumult_base::message::{Meaning, Operation, Verb};
-use tumult_base::{OrderBy, VecMap};
+use tumult_base::{OrderBy, VecMap, VecSet};
 use tumult_scenario::requests::{Call, Transaction, transactions_of};
 
 /// A value identifies a row or a job if no more steps of one kind have it.
@@ -27,9 +27,9 @@ pub(super) struct Step<'a> {
     pub(super) first: usize,
     pub(super) last: usize,
     /// The tables, keys and paths that it may have changed for good.
-    pub(super) writes: BTreeSet<&'a str>,
+    pub(super) writes: VecSet<&'a str>,
     /// Those that it mentions, among all that the run writes.
-    pub(super) names: BTreeSet<&'a str>,
+    pub(super) names: VecSet<&'a str>,
     /// The values in its operations, and the number of the steps of its kind that have each.
     pub(super) values: BTreeMap<&'a str, usize>,
     /// The number of the steps of its kind, and of those with the very same operations.
@@ -122,7 +122,7 @@ impl Traffic<'_> {
         let mut steps: Vec<Step<'_>> = numbered.into_iter().map(placed).collect();
         count_values(&mut steps);
         let is_after_start = |step: &&Step<'_>| self.messages[step.request].at >= self.run.executables.ready_at;
-        let written: BTreeSet<&str> = steps.iter().filter(is_after_start).flat_map(|it| &it.writes).copied().collect();
+        let written: VecSet<&str> = steps.iter().filter(is_after_start).flat_map(|it| &it.writes).copied().collect();
         for step in &mut steps {
             step.names = step.operations().flat_map(|operation| names(operation, &written)).collect();
         }
@@ -149,14 +149,14 @@ impl Traffic<'_> {
 
 /// Returns the words of an operation that its kind lacks, without the numbers of placeholders.
 fn values(operation: &Operation) -> impl Iterator<Item = &str> {
-    let fixed: BTreeSet<String> = operation.kind.split(' ').map(str::to_uppercase).collect();
+    let fixed: VecSet<String> = operation.kind.split(' ').map(str::to_uppercase).collect();
     let all = operation.parts.iter().flat_map(|part| words(part).map(move |word| (&part[..word.start], &part[word])));
     all.filter(move |(before, word)| !before.ends_with('$') && !fixed.contains(&word.to_uppercase())).map(|it| it.1)
 }
 
 /// Returns those of the `known` names that an operation mentions.
-fn names<'a>(operation: &Operation, known: &BTreeSet<&'a str>) -> Vec<&'a str> {
-    let find = |name: &str| known.get(name).copied();
+fn names<'a>(operation: &Operation, known: &VecSet<&'a str>) -> Vec<&'a str> {
+    let find = |name: &str| known.binary_search(&name).ok().map(|at| known[at]);
     match (operation.verb, &operation.parts[..]) {
         (_, []) => vec![],
         (Verb::Idempotent | Verb::Procedure | Verb::Other, [first, arguments @ ..]) => {

@@ -1,6 +1,6 @@
 //! [`Story`]: the messages of the request that a failure names, up to the place at which it parts from a good one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::follow::Path;
@@ -9,7 +9,7 @@ use super::rows::{Row, render};
 use super::steps::Step;
 use super::{REACTION_MAX, SLACK, Traffic};
 use tumult_base::message::Verb;
-use tumult_base::{OrderBy, VecMap};
+use tumult_base::{OrderBy, VecMap, VecSet};
 use tumult_runtime::runtime::requests::Requests;
 use tumult_scenario::fault::{Outcome, What};
 
@@ -31,8 +31,8 @@ pub(crate) struct Story {
 
 /// The differences between the messages of a failed and of a good request, by their indexes.
 struct Comparison {
-    extra: BTreeSet<usize>,
-    missing: BTreeSet<usize>,
+    extra: VecSet<usize>,
+    missing: VecSet<usize>,
     /// The position of the last message before the first difference, if there is any.
     last_common: Option<usize>,
 }
@@ -143,7 +143,7 @@ impl Traffic<'_> {
     }
 
     /// Returns the `steps` that remain if each of the `others` cancels the first one of its kind.
-    fn surplus(&self, steps: &[usize], others: &[usize]) -> BTreeSet<usize> {
+    fn surplus(&self, steps: &[usize], others: &[usize]) -> VecSet<usize> {
         let mut balances: VecMap<&str, isize> = VecMap::new();
         for n in others {
             *balances.get_or_default(&self.messages[*n].kind) -= 1;

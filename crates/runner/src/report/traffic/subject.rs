@@ -1,9 +1,8 @@
 //! [`Subject`]: the data that a failed check has read.
 
-use std::collections::BTreeSet;
-
 use super::steps::Step;
 use super::{SLACK, Traffic};
+use tumult_base::VecSet;
 use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::requests::Requests;
 use tumult_runtime::runtime::{Cause, FailureInternals as _};
@@ -14,11 +13,11 @@ pub(super) struct Subject<'a> {
     /// The last step of the check.
     pub(super) check: usize,
     /// The tables, keys and paths that it has read, itself or through its server.
-    pub(super) names: BTreeSet<&'a str>,
+    pub(super) names: VecSet<&'a str>,
     /// The machines that have answered.
-    pub(super) servers: BTreeSet<u32>,
+    pub(super) servers: VecSet<u32>,
     /// The values in these requests, and in their first results.
-    pub(super) values: BTreeSet<&'a str>,
+    pub(super) values: VecSet<&'a str>,
     /// The root of the work that the failure names.
     pub(super) anchor: Option<usize>,
     /// The last sample of the same check that had another result; otherwise 0.
@@ -53,7 +52,7 @@ impl Traffic<'_> {
         let owner = |n: &usize| connections.get(&message(n).connection()?).copied();
         let own = || (0..steps.len()).filter(|n| message(n).from == requests.client && steps[*n].kind().is_some());
         let failed = own().rfind(|n| owner(n) == Some(requests.failed))?;
-        let values: BTreeSet<&str> = steps[failed].rare().chain(steps[failed].returned(1)).collect();
+        let values: VecSet<&str> = steps[failed].rare().chain(steps[failed].returned(1)).collect();
         let names_it = |n: &usize| steps[*n].varying().any(|value| values.contains(value));
         Some((own().filter(|n| owner(n).is_none()).max_by_key(names_it)?, failed))
     }

@@ -1,6 +1,6 @@
 //! The story of wrong data: the reads and writes of a [`Conflict`], interleaved, under their requests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::conflicts::{Conflict, Inquiry, Relation, Work};
 use super::message::{Part, words};
@@ -10,7 +10,7 @@ use super::steps::Step;
 use super::{Story, Traffic};
 use crate::secrets::masked;
 use tumult_base::message::{Meaning, Verb};
-use tumult_base::{OrderBy, VecMap, shortened};
+use tumult_base::{OrderBy, VecMap, VecSet, shortened};
 use tumult_runtime::runtime::Cause;
 
 /// Maximum number of steps of each request or job.
@@ -62,7 +62,7 @@ impl Traffic<'_> {
 
 impl Inquiry<'_, '_> {
     fn heading(&self, Conflict { work, relations }: &Conflict<'_>) -> String {
-        let name = |step: usize, among: &BTreeSet<&str>| {
+        let name = |step: usize, among: &VecSet<&str>| {
             let name = self.steps[step].writes.iter().min_by_key(|name| !among.contains(*name));
             name.map_or_else(|| "the data".into(), |name| format!("`{}`", shortened(&masked(name), RESULT_MAX)))
         };
@@ -102,9 +102,8 @@ impl Inquiry<'_, '_> {
     /// Returns the steps of some work that matter most.
     fn chosen(&self, work: &Work<'_>, stale: &[usize]) -> Vec<usize> {
         let central = || work.writes.iter().chain(stale).map(|n| &self.steps[*n]);
-        let names: BTreeSet<&str> =
-            central().flat_map(|step| &step.names).chain(&self.subject.names).copied().collect();
-        let values: BTreeSet<&str> = central().flat_map(Step::varying).collect();
+        let names: VecSet<&str> = central().flat_map(|step| &step.names).chain(&self.subject.names).copied().collect();
+        let values: VecSet<&str> = central().flat_map(Step::varying).collect();
         let rank = |n: usize| {
             let step = &self.steps[n];
             let reasons = [
@@ -122,7 +121,7 @@ impl Inquiry<'_, '_> {
             ];
             Some((reasons.iter().position(|holds| *holds).filter(|_| !step.asked.is_empty())?, n))
         };
-        let ranked: BTreeSet<(usize, usize)> = work.steps.iter().copied().filter_map(rank).collect();
+        let ranked: VecSet<(usize, usize)> = work.steps.iter().copied().filter_map(rank).collect();
         ranked.into_iter().take(STEPS_MAX).map(|(_, n)| n).collect()
     }
 

@@ -1,11 +1,11 @@
 //! Renders findings as one HTML page, which needs no script and no other file.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
 use super::{Coverage, Finding, Findings, Part, Standing};
 use crate::text::visible;
-use tumult_base::counted;
+use tumult_base::{VecSet, counted};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -85,7 +85,7 @@ fn write_matrix(out: &mut String, coverage: &[Coverage]) -> fmt::Result {
     for it in coverage {
         rows.entry(&it.work).or_default().insert((it.part, &it.fault), it);
     }
-    let columns: BTreeSet<_> = rows.values().flat_map(BTreeMap::keys).collect();
+    let columns: VecSet<_> = rows.values().flat_map(BTreeMap::keys).collect();
     out.push_str(
         "<section><h2>Which requests met which faults</h2><p>Each cell has the tried and the planned cases. \
          A case has failed if it has any finding.</p><div class='scroll'><table><thead><tr><th rowspan='2'>work</th>",

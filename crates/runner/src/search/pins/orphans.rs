@@ -1,7 +1,6 @@
 //! Finds the files of pinned runs whose test was renamed or removed.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,6 +13,7 @@ use crate::search::findings;
 use crate::search::found::Found;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
+use tumult_base::VecSet;
 use tumult_base::judge::Obligation;
 
 /// Reports each such file in `folder`, to the first test of this process that asks. A test that is still in the sources may
@@ -34,7 +34,7 @@ pub(in crate::search) fn report_orphans_once(subject: &Subject, folder: &Path, f
         };
         is_unused && is_of_package(file, &subject.package)
     };
-    for file in files_of_pins(folder).filter(is_orphan).collect::<BTreeSet<_>>() {
+    for file in files_of_pins(folder).filter(is_orphan).collect::<VecSet<_>>() {
         let text = describe(&file);
         if is_in_sources(&subject.manifest_dir, &file) {
             found.notes.push(text);
@@ -55,7 +55,7 @@ pub fn orphaned_pins(root: &Path, kind: &str, tests: &dyn Fn() -> Vec<String>) -
         let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
         name.starts_with(&format!("{kind}__")) && !used.contains(&name) && !is_in_sources(root, file)
     };
-    let files: BTreeSet<_> = files_of_pins(&Regressions::folder(root, "", None)).filter(is_orphan).collect();
+    let files: VecSet<_> = files_of_pins(&Regressions::folder(root, "", None)).filter(is_orphan).collect();
     files.iter().map(|file| describe(file)).collect()
 }
 

@@ -3,15 +3,13 @@
 //! Such a fault leaves nothing in the run until it is due: no event, and no number of an overlay. So a run with another one
 //! can continue from any earlier snapshot.
 
-use std::collections::BTreeSet;
-
 use super::{Armed, Injector, WRITE_CUE, caused_by, known, note};
 use crate::fault::compile::{Action, Compiled, compile};
 use crate::fault::outcome::Step;
 use crate::fault::{PlannedFault, When};
 use crate::requests::{Exchange, Log, Rejection};
 use crate::sim::PlannedFaultInternals as _;
-use tumult_base::ProcessId;
+use tumult_base::{ProcessId, VecSet};
 use tumult_kernel::world::World;
 
 /// Maximum number of further connections that one `disconnect` breaks, since a client may retry without a pause.
@@ -33,7 +31,7 @@ pub(super) struct Watch {
     /// The position of the first write after it was armed.
     since: u64,
     /// The requests that have matched.
-    counted: BTreeSet<usize>,
+    counted: VecSet<usize>,
     /// Number of the requests that have made it due.
     hits: usize,
 }
@@ -54,7 +52,7 @@ impl Watch {
 
     /// Counts the requests so far for the fault that has taken the place of its own.
     pub(super) fn recount(&mut self, compiled: &Compiled, all: &[Exchange]) {
-        self.counted.clear();
+        self.counted = VecSet::new();
         let is_due = (0..all.len()).any(|index| self.count(compiled, index, all));
         assert!(!is_due, "a snapshot lies before the request of the fault");
     }
@@ -64,7 +62,7 @@ impl Injector {
     /// Lets the fault with this index wait for its request.
     pub(super) fn watch(&mut self, world: &mut World, fault: usize) {
         let since = self.read_requests(world).writes;
-        self.watches.push(Watch { fault, since, counted: BTreeSet::new(), hits: 0 });
+        self.watches.push(Watch { fault, since, counted: VecSet::new(), hits: 0 });
         world.net.tcp.common.tap.get_or_insert_default().cue = Some(WRITE_CUE);
     }
 
@@ -146,7 +144,7 @@ impl Injector {
         let waiting =
             self.faults.iter().enumerate().filter(|(_, it)| it.compiled.request.is_some() && it.request.is_none());
         waiting.filter_map(move |(fault, armed)| {
-            let (all, mut watch) = (&self.log.exchanges, Watch { fault, since: 0, counted: BTreeSet::new(), hits: 0 });
+            let (all, mut watch) = (&self.log.exchanges, Watch { fault, since: 0, counted: VecSet::new(), hits: 0 });
             let is_due = (0..all.len()).filter(|index| watch.count(&armed.compiled, *index, all)).count() > 0;
             (is_due && all[*watch.counted.last()?].position < position).then_some(&self.outcomes[fault].fault)
         })

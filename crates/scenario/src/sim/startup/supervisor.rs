@@ -2,7 +2,7 @@
 //!
 //! It serves the start-up, and the start of a new release. *Must never* change a run before such a fault.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Weak;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::remains::StartKind;
 use crate::fault::Hit;
 use crate::process::Readiness;
 use crate::sim::{PlannedFaultInternals as _, Process, RunHooks, Sim};
-use tumult_base::{Effect, Time};
+use tumult_base::{Effect, Time, VecSet};
 use tumult_kernel::process::{Exit, Release, RestartPolicy, State};
 use tumult_runtime::runtime::incidents::{Death, Manner};
 use tumult_runtime::runtime::{Cause, Run, current};
@@ -37,7 +37,7 @@ pub(in crate::sim) struct Supervisor {
     /// The cue for the checks of the new releases.
     cue: Option<u32>,
     /// The incarnations whose end it has seen, by the times of their starts.
-    handled: BTreeSet<(Process, Time)>,
+    handled: VecSet<(Process, Time)>,
 }
 
 /// The attempts of one process to become ready.
@@ -170,7 +170,7 @@ impl Start {
         run: &Run,
         process: Process,
         waiting: &mut Waiting,
-        handled: &mut BTreeSet<(Process, Time)>,
+        handled: &mut VecSet<(Process, Time)>,
         quiet_since: Option<Time>,
     ) -> Result<(), String> {
         let now = run.world.borrow().now();

@@ -1,6 +1,5 @@
 //! The cases of `auto` whose faults have times: long outages, random plans, and the test's own seeds.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::case::ANY_WORK;
@@ -8,7 +7,7 @@ use super::{CLOCK_STEP_NS, Case, SURGE, Survey};
 use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
 use crate::search::seeds::{Cases, seed_of};
-use tumult_base::{Key, Time};
+use tumult_base::{Key, Time, VecSet};
 use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{FaultKind, PlannedFault, Profile, What, When};
 use tumult_scenario::requests::Listing;
@@ -49,7 +48,7 @@ fn case(survey: &Survey<'_>, part: Part, condition: String, faults: Vec<(Duratio
 pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
     let Listing { exchanges, observations: Observations { clients, down, .. }, .. } = &survey.run.listing;
     let calls = exchanges.iter().filter(|it| !clients.contains(&it.sender) && survey.focus.is_whole());
-    let mut machines: BTreeSet<u32> = calls.flat_map(|it| [it.sender, it.receiver]).collect();
+    let mut machines: VecSet<u32> = calls.flat_map(|it| [it.sender, it.receiver]).collect();
     machines.retain(|it| !clients.contains(it) && !down.contains_key(it) && survey.oracle.covers(survey.run, *it));
     let outage = |machine: u32| {
         let can_kill = survey.can_stop(machine) && survey.tolerance().is_none_or(|it| it.stop >= Stop::Kill);

@@ -1,11 +1,11 @@
 //! [`Schedule`]: gives each part a share of the real time. The order within a part does not depend on it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use tumult_base::VecMap;
+use tumult_base::{VecMap, VecSet};
 
 use super::Case;
 use crate::search::findings::{Coverage, Part};
@@ -20,7 +20,7 @@ const TURN_MAX: usize = 8;
 pub(super) struct Done {
     tried: usize,
     /// The indexes of the cases with a finding.
-    failed: BTreeSet<usize>,
+    failed: VecSet<usize>,
     spent: Duration,
 }
 

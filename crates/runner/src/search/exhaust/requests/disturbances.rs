@@ -1,6 +1,6 @@
 //! The faults that the search tries at a request, and at a suspension point.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests, describe};
@@ -171,7 +171,7 @@ fn faults(
 
 /// Returns the places at the distinct suspension points of a run.
 pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> {
-    let (mut known, mut visits, mut places) = (BTreeSet::new(), BTreeMap::new(), vec![]);
+    let (mut known, mut visits, mut places) = (VecSet::new(), BTreeMap::new(), vec![]);
     for it in run.listing.suspensions.iter().filter(|it| focus.includes_future(it)) {
         let nth = visits.entry((it.process, &it.point)).and_modify(|count| *count += 1).or_insert(1);
         if known.insert((it.process, &it.point, it.stack, it.turn.min(TURNS_MAX))) {

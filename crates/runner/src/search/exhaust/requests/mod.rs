@@ -28,7 +28,6 @@ mod series;
 mod shape;
 mod state;
 
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::End;
@@ -116,7 +115,7 @@ impl Search {
         runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &first));
         let (requests, ready_at) = (Requests::of(&first), first.executables.ready_at);
         let (mut places, extent) = self.first_places(&requests, oracle);
-        let usual: BTreeSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();
+        let usual: VecSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();
         self.record_first_run(&first, (places.all.is_empty() && !self.subject.is_ordinary()).then_some(NO_REQUESTS));
 
         let runner = self.walking_runner(runner);
@@ -245,7 +244,7 @@ fn record_omission(ledger: &mut Ledger, fault: &PlannedFault) {
 
 /// Returns the places of a run's recovery from its fault: the repetition of the disturbed request, and each later one that
 /// has none of the `usual` shapes.
-fn in_recovery(run: &RunOutcome, focus: &Focus<'_>, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec<Place> {
+fn in_recovery(run: &RunOutcome, focus: &Focus<'_>, usual: &VecSet<Shape>, oracle: Oracle) -> Vec<Place> {
     let requests = Requests::of(run);
     let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
     let Some(disturbed) = later.next() else { return vec![] };

@@ -1,6 +1,5 @@
 //! [`Restarts`]: compares the schema and the data after an interrupted start with those after an undisturbed one.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::distinct::{Moment, Requests, is_starting};
@@ -10,7 +9,7 @@ use super::revision::record_finding;
 use super::state::{Field, Source, State, gaps};
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
-use tumult_base::{Seed, fixed_words};
+use tumult_base::{Seed, VecSet, fixed_words};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{ConditionInternals as _, Plan, PlannedFault, What, When};
 use tumult_scenario::sim::{DataAfterStart, RunOutcome, SimConfig, StartKind};
@@ -29,7 +28,7 @@ pub(in crate::search) struct Restarts(References<Option<Arc<Contents>>>);
 
 #[derive(Debug, Default)]
 struct Contents {
-    schema: BTreeSet<String>,
+    schema: VecSet<String>,
     state: State,
     /// For each process, the fault that repeats its start after its last request.
     repetitions: Vec<PlannedFault>,
@@ -79,7 +78,7 @@ impl Restarts {
         let is_upgrade = config.search.ends_after == Some(StartKind::Upgrade);
         if is_upgrade {
             // The fault has also changed the work of the clients, which can include numbered tables.
-            let common = &ours.schema & &usual.schema;
+            let common = ours.schema.intersection(&usual.schema).cloned().collect();
             objects.retain(|object| !common.iter().any(|other| fixed_words(object).eq(fixed_words(other))));
             let idle = self.idle_tables(runner, config).unwrap_or_default();
             let has_null = |state: &State, field: &Field| state.values(field).contains_key("NULL");
@@ -110,7 +109,7 @@ impl Restarts {
     }
 
     /// Returns the tables that have rows, and that the workload leaves alone if there is no upgrade.
-    fn idle_tables(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<BTreeSet<String>> {
+    fn idle_tables(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<VecSet<String>> {
         let mut config = SimConfig { plan: Some(Plan::new()), ..config.clone() };
         let last = self.reference(runner, &config)?;
         config.search.ends_after = Some(StartKind::Startup);

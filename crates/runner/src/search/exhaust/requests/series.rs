@@ -1,12 +1,11 @@
 //! The faults that depend on all occurrences of a request: at the end of a batch, in a long poll, and for a long time.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests};
 use super::disturbances::{DOWNTIME, Disturbance, LONG, Oracle, Place, SHORT, planned};
 use super::shape::{Shape, ends_session, may_write, only_prepares};
-use tumult_base::{OrderBy, Time, VecMap};
+use tumult_base::{OrderBy, Time, VecMap, VecSet};
 use tumult_scenario::fault::What;
 
 /// A pause ends a batch if it exceeds the longest pause divided by this number.
@@ -41,7 +40,7 @@ pub(super) fn in_series<'a>(
     }
     let mut all: Vec<Series<'_>> = by_shape.into_values().map(|all| Series { requests, all, oracle }).collect();
     all.order_by(|series| series.all[0].index);
-    let (mut places, mut stopped) = (vec![], BTreeSet::new());
+    let (mut places, mut stopped) = (vec![], VecSet::new());
     for series in all {
         if oracle.covers(requests.run, series.all[0].exchange.sender) {
             places.extend(series.end_of_batch().into_iter().chain(series.repetition()).chain(series.long_poll()));
@@ -116,7 +115,7 @@ impl Series<'_> {
     }
 
     /// Keeps each of the two machines down while work piles up, unless it is among the `stopped` ones.
-    fn outages(&self, stopped: &mut BTreeSet<u32>) -> Vec<Place> {
+    fn outages(&self, stopped: &mut VecSet<u32>) -> Vec<Place> {
         let (run, first) = (self.requests.run, self.all[0]);
         let lasts = Duration::from_secs(self.outage().as_secs());
         let moment = if first.is_answered { Moment::Reply } else { Moment::Request };

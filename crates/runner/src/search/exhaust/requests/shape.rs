@@ -1,11 +1,10 @@
 //! [`Shape`]: a request without its values. The search disturbs one request of each shape.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::secrets::masked;
 use tumult_base::message::{Meaning, Message, Operation, Verb};
-use tumult_base::{is_value, words};
+use tumult_base::{VecSet, is_value, words};
 use tumult_scenario::requests::Exchange;
 
 /// Number of words that tell messages apart, and statements or scripts.
@@ -21,9 +20,9 @@ const BLANKS: [&str; 7] = ["[]", "{}", "\"\"", "null", "NULL", "nil", "false"];
 pub(super) struct Shape {
     route: (u32, u32),
     /// The words of each message.
-    pub(super) request: BTreeSet<String>,
+    pub(super) request: VecSet<String>,
     /// The kinds of its operations, and of those in the transactions that it ends.
-    operations: BTreeSet<String>,
+    operations: VecSet<String>,
     /// Its position on its connection, if it is unreadable.
     turn: usize,
     /// For a commit, whose meaning depends on its transaction: the request before it, and its result.

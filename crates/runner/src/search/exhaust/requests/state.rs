@@ -2,13 +2,13 @@
 //!
 //! Each field is compared on its own. Rows have no stable identity, because their numbers depend on the order of the writes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde_json::Value;
 
 use crate::secrets::masked;
-use tumult_base::{is_value, shortened, words};
+use tumult_base::{VecSet, is_value, shortened, words};
 use tumult_scenario::data::{Data, Dumps};
 
 /// Number of values that a description lists, and the maximum number of characters of each.
@@ -47,7 +47,7 @@ pub(super) type Values = BTreeMap<String, usize>;
 pub(super) struct State {
     fields: BTreeMap<Field, Values>,
     /// The collection and the path of each column that refers to a serial number.
-    references: BTreeSet<(String, String)>,
+    references: VecSet<(String, String)>,
     /// The whole rows of each collection, for reports.
     rows: BTreeMap<String, Values>,
 }
@@ -111,7 +111,7 @@ impl State {
     }
 
     /// Returns the fields whose values differ.
-    pub(super) fn differences(&self, other: &Self) -> BTreeSet<Field> {
+    pub(super) fn differences(&self, other: &Self) -> VecSet<Field> {
         self.fields().chain(other.fields()).filter(|it| self.values(it) != other.values(it)).cloned().collect()
     }
 

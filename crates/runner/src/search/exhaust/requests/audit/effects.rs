@@ -3,11 +3,11 @@
 //! Under faults, a call cannot be traced to its request. So the undisturbed run yields [`Laws`], such as one
 //! `INSERT INTO shipments` for each `POST /orders`, and only the totals must follow them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::tallies::{Class, Effect, Tally, tallies};
 use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
-use tumult_base::{Time, counted};
+use tumult_base::{Time, VecSet, counted};
 use tumult_scenario::audit::Flow;
 use tumult_scenario::sim::RunOutcome;
 
@@ -177,7 +177,7 @@ fn sum(shares: &Shares, demand: &BTreeMap<String, Demand>, count: fn(&Demand) ->
 
 /// Counts the writing requests of the clients.
 fn demand(flows: &[Flow]) -> BTreeMap<String, Demand> {
-    let (mut all, mut known) = (BTreeMap::<String, Demand>::new(), BTreeSet::new());
+    let (mut all, mut known) = (BTreeMap::<String, Demand>::new(), VecSet::new());
     for (number, flow) in flows.iter().enumerate() {
         for pass in flow.passes.iter().chain(&flow.controls) {
             let retry = pass.retry.as_ref().map(|retry| (pass.acknowledged(), retry.failure.is_none()));

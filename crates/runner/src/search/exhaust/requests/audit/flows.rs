@@ -1,11 +1,9 @@
 //! Finds the flows of a run. If its clients have recorded none, each kind of their requests is a flow of one step.
 
-use std::collections::BTreeSet;
-
 use super::super::races::http::status;
 use super::super::shape::{ends_session, main_message, main_reply, only_prepares, outline};
 use tumult_base::message::Meaning;
-use tumult_base::{VecMap, fixed_words, is_value, shortened, stable_hash};
+use tumult_base::{VecMap, VecSet, fixed_words, is_value, shortened, stable_hash};
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, SAFE_METHODS, Step};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
@@ -26,7 +24,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         let sent = request.sent..request.reply.as_ref().map_or(request.sent, |reply| reply.ended);
         let text = main_reply(request).map_or_else(|| "no reply".into(), |reply| shortened(&reply.text, SHOWN));
         let failure = Some(answer_to(request)).filter(|answer| *answer != Answer::Expected);
-        let failure = failure.map(|answer| Reading { answer, echo: BTreeSet::new(), text });
+        let failure = failure.map(|answer| Reading { answer, echo: VecSet::new(), text });
         let pass = Pass { number: identity_of(request), sent: vec![sent], failure, ..Pass::default() };
         passes.get_or_default((request.sender, words)).push(pass);
     }

@@ -11,15 +11,14 @@ mod readings;
 mod recovery;
 mod tallies;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::references::{References, run_plainly, unrecorded};
 use super::revision::record_finding;
 use crate::search::runner::Runner;
 use effects::Laws;
-use tumult_base::OrderBy;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{OrderBy, VecSet};
 use tumult_runtime::runtime::{Cause, Failure, intern_str};
 use tumult_scenario::audit::{Flow, Step};
 use tumult_scenario::fault::{PlannedFault, What};
@@ -52,7 +51,7 @@ struct Usual {
     flows: Vec<Flow>,
     laws: Laws,
     /// The servers that have ended by themselves.
-    ended: BTreeSet<u32>,
+    ended: VecSet<u32>,
 }
 
 impl Usual {

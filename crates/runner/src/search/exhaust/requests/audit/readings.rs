@@ -1,16 +1,15 @@
 //! Compares the final reads of each pass with those of undisturbed passes that have come equally far.
 
-use std::collections::BTreeSet;
-
 use super::recovery::latest_failure;
 use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, WRONG_EFFECT};
+use tumult_base::VecSet;
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, Readings, Retry};
 
 /// The replies that an undisturbed flow gives after each number of steps.
 struct Stages<'a> {
     usual: &'a Flow,
     /// The reads that give each complete pass the same reply.
-    stable: BTreeSet<usize>,
+    stable: VecSet<usize>,
     /// Whether a clock has jumped, which can reorder a reply so that it no longer matches its pattern.
     may_be_reordered: bool,
 }
@@ -18,7 +17,7 @@ struct Stages<'a> {
 impl<'a> Stages<'a> {
     /// A list counts only if it shows every pass, and if the other run has no more `passes`, which could fill its page.
     fn of(usual: &'a Flow, passes: usize) -> Self {
-        let mut stages = Self { usual, stable: BTreeSet::new(), may_be_reordered: false };
+        let mut stages = Self { usual, stable: VecSet::new(), may_be_reordered: false };
         let Some(first) = stages.after(usual.steps.len()) else { return stages };
         let fits_page = passes <= usual.passes.len();
         let is_stable = |(step, reading): &(&usize, &Reading)| {

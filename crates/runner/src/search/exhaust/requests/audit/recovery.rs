@@ -1,11 +1,10 @@
 //! Checks that each machine starts again after the faults, and that each flow works again under its usual load.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
 use super::{Anomaly, NO_RECOVERY, NO_RESTART};
-use tumult_base::Time;
+use tumult_base::{Time, VecSet};
 use tumult_scenario::audit::{Answer, Audit, Flow, Pass, Reading, Step};
 use tumult_scenario::sim::RunOutcome;
 
@@ -19,7 +18,7 @@ const LATENCY_MIN: Duration = Duration::from_secs(1);
 const SLOWDOWN: u32 = 10;
 
 /// Finds the servers that are down, except for those that have also `ended` in the undisturbed run.
-pub(super) fn of_machines(run: &RunOutcome, ended: &BTreeSet<u32>) -> Vec<Anomaly> {
+pub(super) fn of_machines(run: &RunOutcome, ended: &VecSet<u32>) -> Vec<Anomaly> {
     let down = run.listing.observations.down.iter().filter(|(server, _)| !ended.contains(server));
     let anomaly = |(server, why): (&u32, &String)| {
         let title = format!("{} stays down", run.process_names[*server as usize]);
@@ -43,7 +42,7 @@ fn complaint<'a>(flow: &'a Flow, pass: &'a Pass, limit: Duration) -> Option<(&'a
         let (step, took) = flow.steps.iter().zip(pass.sent.iter().map(latency)).find(|(_, took)| *took > limit)?;
         Some((
             step,
-            Reading { answer: Answer::Error, echo: BTreeSet::new(), text: format!("its reply after {took:.1?}") },
+            Reading { answer: Answer::Error, echo: VecSet::new(), text: format!("its reply after {took:.1?}") },
         ))
     })
 }

@@ -1,11 +1,11 @@
 //! Counts the rows that the services commit and the calls that they make.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::super::shape::{main_message, outline};
 use super::flows::{answer_to, identity_of, is_read, name_of};
-use tumult_base::Time;
 use tumult_base::message::{Meaning, Verb};
+use tumult_base::{Time, VecSet};
 use tumult_scenario::audit::Answer;
 use tumult_scenario::fault::{ConditionInternals as _, Outcome, What, When};
 use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
@@ -41,9 +41,9 @@ pub(super) struct Tally {
     /// Number of the server errors of a receiver that makes calls itself, and so may have done a part of its work.
     pub(super) abandoned: u64,
     /// The contents of the confirmed messages.
-    pub(super) identities: BTreeSet<u64>,
+    pub(super) identities: VecSet<u64>,
     /// The idempotency keys among them.
-    keys: BTreeSet<String>,
+    keys: VecSet<String>,
     /// Number of those that repeat an earlier one, but need not repeat its effect.
     pub(super) harmless: u64,
     /// The bytes of the longest message.
@@ -87,7 +87,7 @@ pub(super) fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> 
     let counts = |it: &&Exchange| {
         it.sent >= start && !clients.contains(&it.sender) && (it.reply.is_some() || Some(it.position) != cut)
     };
-    let senders: BTreeSet<u32> = all.iter().map(|it| it.sender).collect();
+    let senders: VecSet<u32> = all.iter().map(|it| it.sender).collect();
     let mut tallies = BTreeMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
         let Some(words) = name_of(call).filter(|it| !is_read(it)) else {

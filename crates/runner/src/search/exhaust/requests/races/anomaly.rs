@@ -1,11 +1,11 @@
 //! Finds each [`Anomaly`] of a race, and asks for only those reference runs that this needs.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::super::state::Field;
 use super::judgement::{Judgement, NEW_ERROR};
 use super::outcome::{Outcome, Status};
+use tumult_base::VecSet;
 use tumult_scenario::races::{Order, Script, Side, Work};
 
 /// The ID and the title of a check.
@@ -27,7 +27,7 @@ pub(super) struct Findings {
     /// The gravest comes first. The others matter if the test allows it.
     pub(super) anomalies: Vec<Anomaly>,
     /// The fields that could not be compared, because they vary between runs in the same order.
-    pub(super) noise: BTreeSet<Field>,
+    pub(super) noise: VecSet<Field>,
 }
 
 /// Compares a race with other orders. `reference` returns their outcomes, and `delay` is the order without the rival.

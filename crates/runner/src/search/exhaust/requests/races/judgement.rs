@@ -2,14 +2,13 @@
 //!
 //! *Must never* take a mere difference for a bug. Each failing kind needs evidence of its own.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::super::state::{Field, Source, State, surplus};
 use super::anomaly::{Anomaly, Check, SIDES};
 use super::http;
 use super::outcome::{Outcome, Status};
-use tumult_base::{fixed_words, words};
+use tumult_base::{VecSet, fixed_words, words};
 use tumult_scenario::races::{Script, Side, Work};
 
 const DOUBLE_SUCCESS: Check = ("DOUBLE_SUCCESS", "only one of two conflicting requests may succeed");
@@ -28,7 +27,7 @@ pub(super) struct Judgement<'a> {
     /// The outcomes that fit the results of the race.
     pub(super) allowed: Vec<Arc<Outcome>>,
     /// The fields that vary between runs in the same order.
-    pub(super) noise: BTreeSet<Field>,
+    pub(super) noise: VecSet<Field>,
 }
 
 impl Judgement<'_> {
@@ -164,7 +163,7 @@ impl Judgement<'_> {
         let (ours, rows) = (&self.race.state, Field { path: None, ..rows.clone() });
         let has_new_word = |field: &Field| {
             let usual = self.serial.iter().flat_map(|other| other.state.values(field).keys());
-            let usual: BTreeSet<&str> = usual.flat_map(|value| fixed_words(value)).collect();
+            let usual: VecSet<&str> = usual.flat_map(|value| fixed_words(value)).collect();
             // A random token has short pieces, or both cases.
             let is_word = |it: &str| it.len() > 3 && (it[1..] == it[1..].to_lowercase() || it == it.to_uppercase());
             ours.values(field).keys().flat_map(|value| fixed_words(value)).any(|it| is_word(it) && !usual.contains(it))

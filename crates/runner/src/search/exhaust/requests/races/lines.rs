@@ -1,6 +1,5 @@
 //! Describes a race for the lines of CAUSE.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -8,7 +7,7 @@ use super::super::distinct::describe;
 use super::super::shape::main_reply;
 use super::footprint::touches_data;
 use super::outcome::{Outcome, results};
-use tumult_base::shortened;
+use tumult_base::{VecSet, shortened};
 use tumult_scenario::races::{Hold, Script, Side, Work};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
@@ -41,7 +40,7 @@ pub(super) fn explain(run: &RunOutcome, script: &Script, serial: &[Option<Arc<Ou
         Work::Request(request) => request.route.receiver,
         Work::Background(process) | Work::Start { process, .. } => *process,
     });
-    let mut involved: BTreeSet<u32> = workers.into_iter().chain(run.listing.races.twin).collect();
+    let mut involved: VecSet<u32> = workers.into_iter().chain(run.listing.races.twin).collect();
     for exchange in &all[script.start..] {
         involved.extend(involved.contains(&exchange.sender).then_some(exchange.receiver));
     }

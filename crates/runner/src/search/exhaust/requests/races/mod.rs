@@ -18,7 +18,6 @@ mod units;
 mod workload;
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::causes::replay_line;
@@ -176,8 +175,8 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
 }
 
 /// Describes the requests that the search cannot hold, and the stores that it cannot read.
-fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
-    let (run, mut gaps) = (workload.run, BTreeSet::new());
+fn gaps_of(workload: &Workload<'_>) -> VecSet<String> {
+    let (run, mut gaps) = (workload.run, VecSet::new());
     for kind in workload.kinds.iter().filter(|kind| !kind.footprint.written.is_empty()) {
         let crowded =
             workload.units_of(kind).find(|it| it.origin == Origin::CrowdedRequest && workload.is_in_period(it));
@@ -188,7 +187,7 @@ fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
         let calls = workload.held(kind).into_iter().flat_map(|unit| &unit.calls).map(|call| workload.exchange(*call));
         let forwards = |server: u32| calls.clone().any(|call| call.sender == server);
         let stores = calls.clone().filter(|call| !call.is_http && !forwards(call.receiver)).map(|call| call.receiver);
-        let written: BTreeSet<u32> =
+        let written: VecSet<u32> =
             stores.filter(|store| kind.footprint.written.iter().any(|it| it.0 == *store)).collect();
         for server in written.difference(&run.listing.races.readable) {
             let fix =
@@ -202,7 +201,7 @@ fn gaps_of(workload: &Workload<'_>) -> BTreeSet<String> {
 /// Returns the settings with which the requests of clients take turns, and describes those that cannot be copied.
 fn take_turns(runner: &Runner<'_>, config: &SimConfig) -> (SimConfig, Vec<String>) {
     let mut config = config.clone();
-    (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(BTreeSet::new())));
+    (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(VecSet::new())));
     let survey = run_plainly(runner, &config);
     let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
     let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));

@@ -1,12 +1,11 @@
 //! [`Outcome`]: the results of both sides of a race, and the state that they leave.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::super::state::{Source, State, gaps};
 use super::http;
 use tumult_base::message::{Meaning, Verb};
-use tumult_base::{fixed_words, shortened, words};
+use tumult_base::{VecSet, fixed_words, shortened, words};
 use tumult_scenario::races::{Ending, Script, Side, Work};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
@@ -21,12 +20,12 @@ pub(super) struct Outcome {
     /// The result of each side, and its description.
     pub(super) results: [(Status, String); 2],
     /// The words of each reply, in lower case and without its values.
-    wordings: [BTreeSet<String>; 2],
+    wordings: [VecSet<String>; 2],
     pub(super) state: State,
     /// The possibly random words that a service has sent before it had received them.
-    pub(super) inventions: BTreeSet<String>,
+    pub(super) inventions: VecSet<String>,
     /// The keys that were changed only by atomic increments, which cannot be lost.
-    pub(super) counters: BTreeSet<String>,
+    pub(super) counters: VecSet<String>,
     /// The reasons for which some data is unknown.
     pub(super) gaps: Vec<String>,
 }
@@ -141,8 +140,8 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Status, Str
     }))
 }
 
-fn wording(ending: &Ending) -> BTreeSet<String> {
-    let Ending::Reply(reply) = ending else { return BTreeSet::new() };
+fn wording(ending: &Ending) -> VecSet<String> {
+    let Ending::Reply(reply) = ending else { return VecSet::new() };
     fixed_words(&http::body(reply)).chain(fixed_words(http::redirect(reply))).map(str::to_lowercase).collect()
 }
 
@@ -154,14 +153,14 @@ fn status_of(reply: &[u8]) -> Status {
     }
 }
 
-fn counters(traffic: &[Exchange]) -> BTreeSet<String> {
+fn counters(traffic: &[Exchange]) -> VecSet<String> {
     let is_increment = |kind: &str| ["INCR", "DECR", "HINCR", "ZINCR"].iter().any(|name| kind.starts_with(name));
     let [incremented, others] = [true, false].map(|wanted| {
         let chosen = traffic.iter().flat_map(Exchange::operations).filter(|it| is_increment(&it.kind) == wanted);
         chosen
             .filter(|it| !it.kind.contains("EXPIRE"))
             .flat_map(|operation| operation.targets.clone())
-            .collect::<BTreeSet<_>>()
+            .collect::<VecSet<_>>()
     });
     &incremented - &others
 }
@@ -171,8 +170,8 @@ fn may_be_random(word: &str) -> bool {
     word.len() >= 5 && !word.bytes().all(|byte| byte.is_ascii_lowercase())
 }
 
-fn inventions(traffic: &[Exchange]) -> BTreeSet<String> {
-    let (mut seen, mut invented) = (BTreeSet::new(), BTreeSet::new());
+fn inventions(traffic: &[Exchange]) -> VecSet<String> {
+    let (mut seen, mut invented) = (VecSet::new(), VecSet::new());
     for exchange in traffic {
         for (messages, is_of_service) in
             [(&exchange.request[..], exchange.bytes.is_empty()), (exchange.reply_parts(), false)]

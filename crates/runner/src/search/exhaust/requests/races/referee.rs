@@ -1,6 +1,5 @@
 //! [`Referee`]: makes the further runs that a race needs, and revises its verdict by them.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::super::plain_test::FAILED_TEST;
@@ -13,6 +12,7 @@ use super::lines::{describe_pair, explain};
 use super::outcome::{Outcome, Status, results};
 use crate::search::census::headline;
 use crate::search::runner::Runner;
+use tumult_base::VecSet;
 use tumult_base::judge::{Event, Obligation};
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
@@ -23,7 +23,7 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 pub(super) struct Reference {
     outcome: Result<Arc<Outcome>, String>,
     /// The signatures of its failure and of its violations.
-    failures: BTreeSet<String>,
+    failures: VecSet<String>,
 }
 
 pub(super) struct Referee<'a> {
@@ -177,7 +177,7 @@ impl Referee<'_> {
 }
 
 /// Returns the signatures of all that the test itself has found wrong.
-fn failures(run: &RunOutcome) -> BTreeSet<String> {
+fn failures(run: &RunOutcome) -> VecSet<String> {
     let of_test = run.executables.test.failure.iter().map(|failure| failure.location.clone());
     let own = run.violations.iter().map(Failure::from).chain(run.failure.clone()).map(|failure| failure.signature());
     own.chain(of_test).filter(|_| run.listing.races.observation.is_none()).collect()

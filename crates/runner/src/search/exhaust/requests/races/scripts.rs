@@ -1,6 +1,5 @@
 //! Turns the fault of a race into its [`Script`].
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::super::distinct::describe;
@@ -90,7 +89,7 @@ impl Workload<'_> {
 
     /// Returns the time in which the workers can do the jobs of both sides: two of their longest pauses.
     fn time_to_settle(&self, footprint: &Footprint) -> Duration {
-        let workers: BTreeSet<u32> = self.background_for(footprint).map(|unit| unit.process).collect();
+        let workers: VecSet<u32> = self.background_for(footprint).map(|unit| unit.process).collect();
         let period = |worker: u32| {
             let own = self.units.iter().filter(|unit| unit.origin == Origin::Background && unit.process == worker);
             own.clone().zip(own.skip(1)).map(|(unit, next)| next.ended.saturating_since(unit.begun)).max()

@@ -1,11 +1,11 @@
 //! Divides the exchanges of an undisturbed run into [`Unit`]s of work: requests, background work and starts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::super::distinct::is_starting;
 use super::super::shape::main_message;
-use tumult_base::{OrderBy, Time, VecMap};
+use tumult_base::{OrderBy, Time, VecMap, VecSet};
 use tumult_scenario::requests::{Exchange, Route};
 use tumult_scenario::sim::RunOutcome;
 
@@ -40,7 +40,7 @@ pub(super) enum Origin {
 
 /// Returns the routes from clients to services, each with a request during which the service has made a call.
 pub(super) fn entrances(all: &[Exchange]) -> BTreeMap<Route, usize> {
-    let (mut outer, mut inner) = (BTreeMap::new(), BTreeSet::new());
+    let (mut outer, mut inner) = (BTreeMap::new(), VecSet::new());
     for (index, request) in all.iter().enumerate() {
         let calls = until_reply(all, index, index + 1).map(|call| all[call].route());
         for route in calls.filter(|route| route.sender == request.receiver && *route != request.route()) {
@@ -71,7 +71,7 @@ pub(super) fn end_of(exchange: &Exchange) -> Time {
 pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let (all, record) = (&run.listing.exchanges, &run.listing.races);
     let mut units = requests(run);
-    let claimed: BTreeSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
+    let claimed: VecSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
     // A command that sends requests is a workload, and not a piece of work.
     let command = record.test.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
     let mut latest = VecMap::<u32, usize>::new();
@@ -106,7 +106,7 @@ fn requests(run: &RunOutcome) -> Vec<Unit> {
     for (&start, turn) in turns {
         let Some(reply) = &all[start].reply else { continue };
         let (process, mut calls) = (all[start].receiver, vec![]);
-        let mut involved = BTreeSet::from([process]);
+        let mut involved = VecSet::from([process]);
         for call in until_reply(all, start, turn.exchanges).filter(|call| !turns.contains_key(call)) {
             if involved.contains(&all[call].sender) {
                 involved.insert(all[call].receiver);

@@ -1,14 +1,14 @@
 //! [`Workload`]: the work of an undisturbed run, and the pairs in it that can race.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::super::shape::{WORDS, main_message, outline};
 use super::footprint::{Footprint, has_synced, touches_data};
 use super::http;
 use super::units::{self, Origin, Unit};
 use tumult_base::message::Verb;
-use tumult_base::{OrderBy, VecMap, is_value, words};
+use tumult_base::{OrderBy, VecMap, VecSet, is_value, words};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::Hold;
 use tumult_scenario::requests::{Exchange, Pattern};
@@ -46,7 +46,7 @@ impl<'a> Workload<'a> {
             let is_request = matches!(unit.origin, Origin::Request | Origin::CrowdedRequest);
             let request = is_request.then(|| words_of(&all[unit.start]));
             let calls = unit.calls.iter().map(|call| &all[*call]).filter(|call| touches_data(call));
-            let calls: BTreeSet<String> = calls.map(kind_of_call).collect();
+            let calls: VecSet<String> = calls.map(kind_of_call).collect();
             let owner = (!is_request).then_some((unit.origin, unit.process));
             let kind = kinds.get_or_default((owner, request.clone(), calls, footprint.written.clone()));
             kind.only_reads = http::is_safe(&all[unit.start].bytes) && !footprint.changes_tables;
@@ -109,7 +109,7 @@ impl<'a> Workload<'a> {
         }
         let own = self.kind_of(held);
         let related = self.kinds.iter().filter(|kind| kind.footprint.conflicts_with(&own.footprint));
-        let mut sent = BTreeSet::from([&self.exchange(held.start).bytes]);
+        let mut sent = VecSet::from([&self.exchange(held.start).bytes]);
         let others =
             related.filter(|kind| !(kind.only_reads && own.only_reads)).filter_map(|it| self.partner(held, it));
         let others = others.filter(|other| sent.insert(&self.exchange(other.start).bytes));
@@ -122,7 +122,7 @@ impl<'a> Workload<'a> {
     pub(super) fn partner<'w>(&'w self, held: &Unit, kind: &'w Kind) -> Option<&'w Unit> {
         kind.request.as_ref()?;
         let named = if held.origin == Origin::Background { &held.calls[..] } else { &[held.start] };
-        let ours: BTreeSet<&str> = named.iter().flat_map(|index| values(self.exchange(*index))).collect();
+        let ours: VecSet<&str> = named.iter().flat_map(|index| values(self.exchange(*index))).collect();
         let mut others: Vec<&Unit> =
             self.units_of(kind).filter(|it| it.start != held.start && self.counts(it)).collect();
         others.sort_by_cached_key(|other| {
@@ -169,7 +169,7 @@ impl<'a> Workload<'a> {
         // A worker that waits for a queue has named it in an earlier unit.
         let related = self.kinds.iter().filter(|it| it.request.is_none() && it.footprint.conflicts_with(footprint));
         let related = related.map(|kind| &self.units[kind.units[0]]).filter(|it| it.origin == Origin::Background);
-        let workers: BTreeSet<u32> = related.map(|unit| unit.process).collect();
+        let workers: VecSet<u32> = related.map(|unit| unit.process).collect();
         all.filter(move |unit| workers.contains(&unit.process))
     }
 
@@ -217,7 +217,7 @@ fn kind_of_call(call: &Exchange) -> String {
     call.operations().map(|it| it.kind.clone()).reduce(|all, next| all + ";" + &next).unwrap_or_else(|| words_of(call))
 }
 
-fn values(exchange: &Exchange) -> BTreeSet<&str> {
+fn values(exchange: &Exchange) -> VecSet<&str> {
     let all = exchange.request.iter().flat_map(|it| words(&it.text).map(|word| &it.text[word]));
     all.filter(|word| is_value(word)).collect()
 }
