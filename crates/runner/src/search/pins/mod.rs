@@ -61,8 +61,10 @@ impl Search {
             let caught =
                 self.state.while_doing("replaying pinned runs", || nearby.search(!self.bounds.is_exhaustive()));
             self.state.ledger().add(std::mem::take(&mut nearby.ledger));
-            let remark = token.other_architecture().filter(|_| !nearby.has_same_trace);
-            let remark = remark.map(|why| format!(" ({why})")).unwrap_or_default();
+            // Models have the same runs on all architectures. Unmodified programs, whose runs are isolated, do not.
+            let foreign = token.other_architecture().filter(|_| !nearby.has_same_trace && runner.isolator.is_on());
+            let remark = foreign.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+            let is_missed = caught.is_continue();
             match caught {
                 Break(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config, place))),
                 Break(Caught::Symptom(run)) => passed.runs.push(run),
@@ -77,6 +79,11 @@ impl Search {
                     }
                     Err(why) => self.state.ledger().miss(Obligation::Pin, place, &|| format!("{place}{remark} {why}")),
                 },
+            }
+            if let Some(why) = foreign.filter(|_| is_missed) {
+                let text =
+                    || format!("{place} finds nothing, but may miss its bug: {why}; pin the bug on this architecture");
+                self.state.ledger().miss(Obligation::Pin, place, &text);
             }
         }
         Ok(passed)

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{Dice, random, search_of, small};
+use crate::search::builder::Search;
+use crate::search::isolation::Isolation;
 use crate::search::token::Token;
 use tumult_base::ChoicesInternals as _;
 use tumult_base::judge::Obligation;
@@ -118,4 +120,22 @@ fn pass_of_a_token_from_another_architecture_is_doubted_unless_its_trace_is_the_
     let traces = [own.trace, Some(TraceHash::from_bits(7)), None];
     assert_eq!(traces.map(|trace| doubts(Token { trace, architecture: "riscv64".into(), ..own.clone() })), [0, 1, 1]);
     assert_eq!(traces.map(|trace| doubts(Token { trace, ..own.clone() })), [0; 3]);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn passing_pin_from_another_architecture_is_doubted_if_its_isolated_run_differs() {
+    let doubts = |architecture: &str, isolation: Isolation| {
+        let token = Token::new("pinned", 1.into(), tumult_kernel::task::Schedule::Fifo);
+        let token = Token { trace: Some(TraceHash::from_bits(7)), architecture: architecture.into(), ..token };
+        let search = Search { pinned: vec![("pins.txt:1".into(), token)], ..Search::new("pinned") };
+        let found = search.seeds(1).isolation(isolation).run(|sim| {
+            sim.client("idle", || async {});
+            sim.run();
+        });
+        found.ledger.misses(Obligation::Pin).filter(|text| text.contains("may miss its bug")).count()
+    };
+    assert_eq!(doubts("riscv64", Isolation::Process), 1);
+    assert_eq!(doubts("riscv64", Isolation::Auto), 0);
+    assert_eq!(doubts(std::env::consts::ARCH, Isolation::Process), 0);
 }
