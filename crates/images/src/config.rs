@@ -46,6 +46,8 @@ pub struct HealthCheck {
     pub test: Vec<String>,
     /// The time between two checks.
     pub interval: u64,
+    /// The time after which a check counts as failed.
+    pub timeout: u64,
     /// The time at the start in which failures do not count.
     pub start_period: u64,
     /// The number of failures after which the container is unhealthy.
@@ -77,6 +79,7 @@ impl HealthCheck {
         Self {
             test: either(self.test, &defaults.test),
             interval: either(self.interval, &defaults.interval),
+            timeout: either(self.timeout, &defaults.timeout),
             start_period: either(self.start_period, &defaults.start_period),
             retries: either(self.retries, &defaults.retries),
         }

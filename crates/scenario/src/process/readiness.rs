@@ -11,6 +11,9 @@ pub struct Readiness {
     pub(crate) texts: Vec<String>,
     #[cfg(feature = "executables")]
     pub(crate) commands: Vec<super::Command>,
+    /// The time after which an attempt of these commands counts as failed.
+    #[cfg(feature = "executables")]
+    pub(crate) attempt_limit: Option<Duration>,
     /// Whether it must run to its end, as a migration does.
     pub(crate) finishes: bool,
     /// The time that the process has, if it is not the default.

@@ -55,6 +55,13 @@ pub trait SimInternals {
     /// Marks a process as ready once it listens on one of these TCP `ports`.
     fn ready_on_any_port(&mut self, process: Process, ports: Vec<u16>);
 
+    /// Lets an attempt of the readiness commands of a process fail if it takes longer than `limit`.
+    #[cfg(feature = "executables")]
+    fn limit_probes(&mut self, process: Process, limit: Duration);
+
+    /// Returns how long a process with conditions has taken to become ready, unless the startup has faults.
+    fn time_to_ready(&self, process: Process) -> Option<Duration>;
+
     /// Returns the plain test of this run, if several share their servers. It changes when the run continues from a snapshot.
     fn selected_test(&self) -> Option<&str>;
 
@@ -168,6 +175,15 @@ impl SimInternals for Sim {
 
     fn ready_on_any_port(&mut self, process: Process, ports: Vec<u16>) {
         Self::ready_on_any_port(self, process, ports);
+    }
+
+    #[cfg(feature = "executables")]
+    fn limit_probes(&mut self, process: Process, limit: Duration) {
+        Self::limit_probes(self, process, limit);
+    }
+
+    fn time_to_ready(&self, process: Process) -> Option<Duration> {
+        Self::time_to_ready(self, process)
     }
 
     fn declare_timeout(&mut self, client: Process, timeout: Duration) {

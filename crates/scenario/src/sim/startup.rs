@@ -118,6 +118,12 @@ impl Sim {
         self.conditions_of(process).declared.ports.push(ports);
     }
 
+    /// Lets an attempt of the readiness commands of a process fail if it takes longer than `limit`.
+    #[cfg(feature = "executables")]
+    pub(super) fn limit_probes(&mut self, process: Process, limit: Duration) {
+        self.conditions_of(process).declared.attempt_limit = Some(limit);
+    }
+
     /// Adopts the conditions of a process function.
     #[track_caller]
     pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<Readiness>) {

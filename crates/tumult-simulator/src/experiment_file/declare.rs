@@ -17,7 +17,7 @@ use super::results::{Recent, Results};
 use super::surprises::{self, AS_PLANNED};
 use super::system::{self, planned_faults};
 use super::values::Span;
-use super::{audit, client, consistency, read_back};
+use super::{audit, client, compose, consistency, read_back};
 
 /// Declares and runs the experiment. The run fails if a hypothesis or a `verify` does not hold, or at a
 /// surprise.
@@ -84,6 +84,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         }
         x.fail_at(at, cause);
     }
+    compose::record_leniency(x, definition);
     // A server can also crash during the last samples of the invariants.
     surprises::enforce(x, definition, file);
 }

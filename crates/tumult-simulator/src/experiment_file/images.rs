@@ -15,6 +15,7 @@ use super::values::{Span, Words};
 
 /// Docker's defaults for a health check.
 const INTERVAL: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const RETRIES: u32 = 3;
 /// The range of the time that a machine with a health check has to become ready.
 const WITHIN_MIN: Duration = Duration::from_secs(60);
@@ -68,7 +69,7 @@ fn default_probe(machine: &Machine, image: &Image) -> Option<Ready> {
     Some(Ready { command: Some(Words(words)), ..Ready::default() })
 }
 
-fn probe(HealthCheck { test, interval, start_period, retries }: HealthCheck) -> Option<Ready> {
+fn probe(HealthCheck { test, interval, timeout, start_period, retries }: HealthCheck) -> Option<Ready> {
     let words = match test.split_first()? {
         (kind, words @ [_, ..]) if kind == "CMD" => words.to_vec(),
         (kind, script) if kind == "CMD-SHELL" => vec!["/bin/sh".into(), "-c".into(), script.join(" ")],
@@ -76,6 +77,12 @@ fn probe(HealthCheck { test, interval, start_period, retries }: HealthCheck) -> 
     };
     let interval = if interval == 0 { INTERVAL } else { Duration::from_nanos(interval) };
     let attempts = interval.saturating_mul(if retries == 0 { RETRIES } else { retries });
-    let within = attempts.saturating_add(Duration::from_nanos(start_period)).clamp(WITHIN_MIN, WITHIN_MAX);
-    Some(Ready { command: Some(Words(words)), within: Some(Span(within)), ..Ready::default() })
+    let unhealthy_after = attempts.saturating_add(Duration::from_nanos(start_period));
+    Some(Ready {
+        command: Some(Words(words)),
+        within: Some(Span(unhealthy_after.clamp(WITHIN_MIN, WITHIN_MAX))),
+        attempt_limit: Some(Span(if timeout == 0 { TIMEOUT } else { Duration::from_nanos(timeout) })),
+        unhealthy_after: Some(Span(unhealthy_after)),
+        ..Ready::default()
+    })
 }

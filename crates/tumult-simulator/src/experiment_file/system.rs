@@ -58,6 +58,9 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             if !machine.awaited_ports.is_empty() {
                 sim.ready_on_any_port(process, machine.awaited_ports.clone());
             }
+            if let Some(limit) = machine.ready.as_ref().and_then(|ready| ready.attempt_limit) {
+                sim.limit_probes(process, limit.0);
+            }
             if machine.upgrade.as_ref() == Some(&machine.command) {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
                 sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));

@@ -4,7 +4,7 @@ use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::{Cause, Failure, Sim};
 
 use super::definition::Definition;
-use super::{consistency, surprises, system};
+use super::{compose, consistency, surprises, system};
 
 /// Runs a file with the seed of `sim`.
 pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
@@ -40,7 +40,10 @@ pub(super) fn finish(sim: &mut Sim, definition: &Definition, file: &str) {
         sim.recover_from_faults();
     }
     match sim.try_run() {
-        Ok(_) => surprises::enforce(sim, definition, file),
+        Ok(_) => {
+            compose::record_leniency(sim, definition);
+            surprises::enforce(sim, definition, file);
+        }
         Err(Failure { cause: Cause::Violation { id, title, what, .. }, at, .. }) => {
             sim.fail_at(at, Cause::Violation { id, title, what, site: file.to_owned() });
         }

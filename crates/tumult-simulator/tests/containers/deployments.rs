@@ -151,3 +151,39 @@ fn request_search_compares_the_data_of_a_database_in_an_image() {
     project.run(&search("incr n"), 1, &["DUPLICATE"]);
     project.run(&search("set n 1"), 0, &[]);
 }
+
+/// `db` is ready after three seconds.
+const LENIENT: &str = r#"
+services:
+  db:
+    image: IMAGES:static
+    command: [sh, -c, "/busybox sleep 3; echo >/ready; exec /busybox sleep 999"]
+    healthcheck:
+      test: [CMD, /busybox, sh, -c, "/busybox sleep 0.2; test -e /ready"]
+      interval: 1s
+      timeout: ${TIMEOUT:-1s}
+      retries: ${RETRIES:-5}
+    restart: ${DB:-always}
+  web:
+    image: IMAGES:static
+    command: [sleep, "999"]
+    depends_on: {db: {condition: "${CONDITION:-service_healthy}"}}
+    restart: ${WEB:-no}
+"#;
+
+#[test]
+fn run_that_is_kinder_than_docker_does_not_pass_silently() {
+    let file = "title = 'app'\nseeds = 1\ncompose = 'compose.yaml'\nfaults = ['at 100ms power-loss db for 100ms']\n\
+                test.command = 'sleep 1'";
+    let project = Project::new("lenient", &[("compose.yaml", LENIENT), ("app.toml", file)]);
+    for (variables, code, part) in [
+        ("", 0, ""),
+        ("CONDITION=service_started", 1, "`web.depends_on`"),
+        ("CONDITION=service_started WEB=always RETRIES=2", 0, ""),
+        ("RETRIES=2", 1, "Docker gives up after 2s"),
+        ("TIMEOUT=100ms", 1, "has exceeded its timeout of 100ms"),
+        ("DB=no", 1, "`db.restart`"),
+    ] {
+        project.run(&format!("{variables} tumult run app.toml --strict"), code, &[part]);
+    }
+}

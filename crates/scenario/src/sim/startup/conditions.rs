@@ -60,7 +60,7 @@ impl Conditions {
     #[cfg_attr(not(feature = "executables"), expect(unused_variables, reason = "only probes need the process"))]
     pub(super) fn start_waiting(&mut self, run: &Run, process: Process) {
         #[cfg(feature = "executables")]
-        self.probes.iter().cloned().for_each(|probe| probe.spawn(run, process));
+        self.probes.iter().cloned().for_each(|probe| probe.spawn(run, process, self.declared.attempt_limit));
         self.deadline = Some(run.world.borrow().now() + self.limit());
     }
 

@@ -106,6 +106,16 @@ impl Sim {
         self.startup.interruptions.ready_at.extend(waiting.into_iter().map(|process| (process, now)));
     }
 
+    /// Returns how long a process with conditions has taken to become ready, unless the startup has faults.
+    pub(in crate::sim) fn time_to_ready(&self, process: Process) -> Option<Duration> {
+        let has_faults =
+            self.config.start_up_cycle().is_some() || self.faults.plan.iter().any(PlannedFault::is_of_startup);
+        let ready_at = self.startup.interruptions.ready_at.get(&process).filter(|_| !has_faults)?;
+        let processes = &self.run.world.borrow().processes;
+        let first = processes.ended_incarnations().iter().find(|incarnation| incarnation.process == process);
+        Some(ready_at.saturating_since(first.map_or(processes.get(process).since, |first| first.from)))
+    }
+
     /// Cancels the faults whose request has not come, because all processes are ready.
     pub(super) fn end_interruptions(&mut self) {
         self.startup.interruptions.writes = self.count_writes();

@@ -23,6 +23,8 @@ pub(super) struct Probe {
     is_due: Cell<bool>,
     /// The result of the last attempt.
     status: Cell<Option<ExitStatus>>,
+    /// The time limit, if that attempt has exceeded it.
+    exceeded: Cell<Option<Duration>>,
 }
 
 impl Probe {
@@ -34,16 +36,18 @@ impl Probe {
         let words: Vec<_> =
             [&invocation.program].into_iter().chain(arguments).map(|word| word.to_string_lossy()).collect();
         let (name, executable) = (words.join(" "), Executable::find(invocation).or_panic());
-        Rc::new(Self { name, executable, is_due: Cell::new(false), status: Cell::new(None) })
+        Rc::new(Self { name, executable, is_due: Cell::new(false), status: Cell::new(None), exceeded: Cell::new(None) })
     }
 
-    /// Spawns the task that makes the attempts.
-    pub(super) fn spawn(self: Rc<Self>, run: &Run, process: Process) {
+    /// Spawns the task that makes the attempts. One that takes longer than `limit` counts as failed.
+    pub(super) fn spawn(self: Rc<Self>, run: &Run, process: Process, limit: Option<Duration>) {
         let attempts = async move {
             while !self.has_succeeded() {
                 time::sleep(INTERVAL).await;
                 if self.is_due.get() {
+                    let begun = time::now();
                     self.status.set(Some(self.executable.run_beside().or_panic().await));
+                    self.exceeded.set(limit.filter(|limit| time::now().saturating_since(begun) > *limit));
                 }
             }
         };
@@ -57,11 +61,14 @@ impl Probe {
     }
 
     fn has_succeeded(&self) -> bool {
-        self.status.get().is_some_and(|status| status.success())
+        self.exceeded.get().is_none() && self.status.get().is_some_and(|status| status.success())
     }
 
     /// Says why a probe that is due has not succeeded.
     pub(super) fn describe(&self) -> Option<String> {
+        if let Some(limit) = self.exceeded.get() {
+            return Some(format!("`{}` has exceeded its timeout of {limit:?}", self.name));
+        }
         match self.status.get() {
             Some(status) if status.success() => None,
             Some(status) => Some(format!("`{}` has failed ({status})", self.name)),

@@ -21,7 +21,7 @@ pub(in crate::experiment_file) fn connect(sim: &mut Sim, definition: &Definition
     let mut aliases: BTreeMap<&str, Vec<Process>> = BTreeMap::new();
     for (machine, service, own) in &services {
         let awaited = services.iter().filter(|(other, its, _)| {
-            service.after.contains(&its.name) || is_first(other, its) && machine.login.is_none()
+            service.after.contains_key(&its.name) || is_first(other, its) && machine.login.is_none()
         });
         for process in own {
             sim.start_after(*process, awaited.clone().flat_map(|(.., processes)| processes.clone()));

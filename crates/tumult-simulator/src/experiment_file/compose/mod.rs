@@ -1,12 +1,13 @@
 //! The key `compose`: the services of a Compose file as machines.
 //!
 //! Compose itself resolves the file (`project`). `services` and `storage` translate the keys of a service, and `keys` judges
-//! the others. `connect` declares what lies between services.
+//! the others. `connect` declares what lies between services, and `leniency` records where a run was kinder than Docker.
 //!
 //! *Must never* ignore a key silently if a container would notice it.
 
 mod connect;
 mod keys;
+mod leniency;
 mod project;
 mod services;
 mod storage;
@@ -27,7 +28,8 @@ use super::definition::{Definition, Machine};
 use super::problem::Problem;
 use super::values::{Names, TextOrList};
 pub(super) use connect::connect;
-use project::Project;
+pub(super) use leniency::record_leniency;
+use project::{Condition, Project};
 
 const KEY: &str = "compose";
 
@@ -87,8 +89,8 @@ impl<'de> Deserialize<'de> for Compose {
 pub(crate) struct Service {
     /// Its name in the Compose file.
     name: String,
-    /// The services that must be ready before it starts.
-    after: Vec<String>,
+    /// The services that must be ready before it starts, each with the condition for which Docker waits.
+    after: BTreeMap<String, Condition>,
     /// Its host names besides those of its machines.
     pub(super) aliases: Vec<String>,
     pub(super) ports: Vec<Port>,

@@ -105,7 +105,7 @@ pub(super) struct Dependency {
     pub(super) condition: Condition,
 }
 
-#[derive(Debug, Deserialize, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(super) enum Condition {
     #[serde(rename = "service_started")]
     Started,
@@ -120,6 +120,7 @@ pub(super) enum Condition {
 pub(super) struct Health {
     pub(super) test: Vec<String>,
     pub(super) interval: Option<String>,
+    pub(super) timeout: Option<String>,
     pub(super) start_period: Option<String>,
     pub(super) retries: u32,
     pub(super) disable: bool,

@@ -29,8 +29,8 @@ pub(super) fn machine(project: &Project, name: &str, entry: Option<Machine>) -> 
     let mut dependencies = project.services.values().filter_map(|other| other.depends_on.get(name));
     machine.one_off |= dependencies.any(|dependency| dependency.condition == Condition::Completed);
 
-    let mut service =
-        Service { name: name.into(), after: declared.depends_on.keys().cloned().collect(), ..Service::default() };
+    let after = declared.depends_on.iter().map(|(other, dependency)| (other.clone(), dependency.condition)).collect();
+    let mut service = Service { name: name.into(), after, ..Service::default() };
     if machine.restart.is_none() {
         set_restart(&mut machine, name, declared)?;
         if machine.one_off && machine.restarts() {
@@ -148,7 +148,9 @@ fn set_container(machine: &mut Machine, service: &mut Service, project: &Project
     Ok(())
 }
 
-fn health_check(Health { test, interval, start_period, retries, disable }: &Health) -> Result<HealthCheck, String> {
+fn health_check(
+    Health { test, interval, timeout, start_period, retries, disable }: &Health,
+) -> Result<HealthCheck, String> {
     let nanoseconds = |text: &Option<String>| {
         let text = text.as_deref().unwrap_or("0s");
         let duration = humantime::parse_duration(text).map_err(|why| format!("invalid duration `{text}`: {why}"));
@@ -157,6 +159,7 @@ fn health_check(Health { test, interval, start_period, retries, disable }: &Heal
     Ok(HealthCheck {
         test: if *disable { vec!["NONE".into()] } else { test.clone() },
         interval: nanoseconds(interval)?,
+        timeout: nanoseconds(timeout)?,
         start_period: nanoseconds(start_period)?,
         retries: *retries,
     })

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tumult_images::Mounted;
 
-use super::project::Project;
+use super::project::{Condition, Project};
 use super::{Port, Service, add_project};
 use crate::experiment_file::definition::{Definition, Machine};
 use crate::experiment_file::parse;
@@ -50,7 +50,7 @@ fn service_becomes_a_machine() {
     assert_eq!(web.env.keys().collect::<Vec<_>>(), ["SET"]);
     assert_eq!((web.restart, web.restart_limit.unwrap().starts.get()), (Some(Restart::OnFailure), 3));
     let Service { after, aliases, ports, mounts, stop_signal, health, ignored, .. } = service(web);
-    assert_eq!((after.join(" "), aliases.join(" ")), ("init".into(), "Web front www".into()));
+    assert_eq!((after["init"], &*aliases.join(" ")), (Condition::Completed, "Web front www"));
     assert_eq!(*ports, [Port { target: 80, published: Some(8000) }, Port { target: 81, published: None }]);
     assert_eq!((*stop_signal, health.interval, ignored.len()), (Some(3), 60_500_000_000, 0));
     let mounts: Vec<_> =

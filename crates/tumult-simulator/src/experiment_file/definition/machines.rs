@@ -90,6 +90,12 @@ pub(crate) struct Ready {
     pub(crate) command: Option<Words>,
     /// The run fails if the machine is not ready within this time. Default: 60 s.
     pub(crate) within: Option<Span>,
+    /// The timeout of a health check.
+    #[serde(skip)]
+    pub(crate) attempt_limit: Option<Span>,
+    /// The time after which Docker gives up on a health check.
+    #[serde(skip)]
+    pub(crate) unhealthy_after: Option<Span>,
 }
 
 impl Machine {

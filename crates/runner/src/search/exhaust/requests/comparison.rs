@@ -28,6 +28,9 @@ const DUPLICATE: (&str, &str) = ("DUPLICATE", "a retry must not repeat a write")
 const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
+/// The records of a disturbed run that concern the deployment, and not the test.
+const OF_DEPLOYMENT: [Obligation; 5] =
+    [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::ComposeKey, Obligation::UnexpectedReplies];
 
 /// The ID and the title of the failure of a test that has not panicked.
 pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
@@ -93,8 +96,7 @@ impl Comparison {
         }
         let own = run.failure.take().filter(|_| !is_at_limit);
         // The injected error explains the other warnings, such as the panic of a task.
-        let of_deployment = [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::UnexpectedReplies];
-        run.ledger.keep_only(if self.test.has_deployment { &of_deployment } else { &[] });
+        run.ledger.keep_only(if self.test.has_deployment { &OF_DEPLOYMENT } else { &[] });
         // The rest of such a run could have had a finding.
         if let Ending::Unsupported(what) | Ending::Overran(what) = &ending {
             run.ledger.miss(Obligation::Search, "limit", &|| {
