@@ -83,3 +83,12 @@ fn locale_decides_the_case_and_the_order_of_text() {
     ask("xx_YY").has(1, &["invalid locale name \"xx_YY\""]);
     ask("en-YY-x-icu").has(1, &["collation \"en-YY-x-icu\""]);
 }
+
+#[test]
+fn script_beside_plain_migrations_warns() {
+    let user = User::new("migrations script");
+    write(&user, &[("schema.sql", "CREATE TABLE orders (id int)"), ("1_a.sql", "INSERT INTO orders VALUES (1)")]);
+    query(&user, MIGRATIONS, "TABLE orders").has(0, &["`schema.sql` has run before", "`script-errors`"]);
+    fs::rename(user.0.join("project/db/schema.sql"), user.0.join("project/db/0_schema.sql")).unwrap();
+    query(&user, &format!("{MIGRATIONS} --strict"), "TABLE orders").has(0, &[]);
+}

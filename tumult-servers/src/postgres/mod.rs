@@ -160,6 +160,13 @@ impl Postgres {
         self
     }
 
+    /// Describes the files of [`migrations`](Self::migrations) that their own tool may skip or rewrite, such as a
+    /// `schema.sql` beside `1_a.sql`, or a Flyway migration with a placeholder. A test can assert that there are none.
+    pub fn migration_warnings(&self) -> Vec<String> {
+        let later = self.preparation.later.iter().flat_map(|(_, sql)| sql);
+        self.preparation.first.iter().chain(later).flat_map(migrations::doubts).collect()
+    }
+
     /// Runs a project's own migration command while the disk is being prepared, after any SQL added earlier.
     ///
     /// The command runs on the server's simulated machine, in the real directory `project`, which it can only read.

@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use serde::Deserialize;
+use tumult_base::judge::Obligation;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::workloads::Protocol;
 use tumult_servers::{Etcd, MariaDb, Nats, Postgres, Redis, Replication, Servers};
 use tumult_sim::Sim;
@@ -272,6 +274,9 @@ impl Server {
                 let server = self.password.iter().fold(server, Postgres::password);
                 let server = self.database.iter().fold(server, Postgres::database);
                 let server = self.migrations.iter().fold(server, Postgres::migrations);
+                for why in server.migration_warnings() {
+                    sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Command, &why, &|| why.clone()));
+                }
                 let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
                 let server =
                     self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));

@@ -29,6 +29,7 @@ const OTHER_SQL: [&str; 14] = [
 /// The subdirectories of package managers and compilers.
 const GENERATED: [&str; 3] = ["node_modules", "target", "__pycache__"];
 const NOT_SQL: &str = "is a migration, but not a `*.sql` file";
+const TERN_DIVIDER: &str = "---- create above / drop below ----";
 /// The list of the migrations that Drizzle runs.
 const JOURNAL: &str = "meta/_journal.json";
 
@@ -158,5 +159,7 @@ fn read(real: &Path, name: Name) -> Result<File, String> {
         }
     }
     let is_of_yoyo = !up.dependencies.is_empty() || real.with_extension("rollback.sql").is_file();
-    Ok(File { has_own_search_path: name.flyway.is_some() || is_of_yoyo, name, up })
+    let is_of_tern =
+        real.with_file_name("tern.conf").is_file() || String::from_utf8_lossy(&bytes).contains(TERN_DIVIDER);
+    Ok(File { has_own_search_path: name.flyway.is_some() || is_of_yoyo, is_of_tern, name, up })
 }

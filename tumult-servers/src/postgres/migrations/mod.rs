@@ -5,10 +5,12 @@
 //! | `layout` | finds the migrations of a directory |
 //! | `name`, `order` | the meaning of a file's name; the order of the files |
 //! | `annotations`, `transaction` | the part of a file that runs; whether it gets a transaction |
+//! | `doubts` | the files that their own tool may run differently |
 //!
 //! *Must never* skip a migration that its own tool would run.
 
 mod annotations;
+mod doubts;
 mod layout;
 mod name;
 mod order;
@@ -21,6 +23,7 @@ use std::path::{Path, PathBuf};
 use tumult_sim::process::Command;
 
 use self::annotations::Section;
+pub(super) use self::doubts::doubts;
 use self::name::Name;
 use crate::preparation::shell_word;
 
@@ -87,6 +90,8 @@ struct File {
     up: Section,
     /// Whether its tool hides its search path from later files, as Flyway and yoyo do. Most tools do not.
     has_own_search_path: bool,
+    /// Whether it belongs to tern, which treats it as a template.
+    is_of_tern: bool,
 }
 
 impl File {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use super::doubts::of_files;
 use super::{File, layout};
 
 /// Reads a directory with these paths and contents.
@@ -164,5 +165,29 @@ fn migration_has_a_transaction_unless_it_opts_out_or_cannot_have_one() {
         vec![("V1__a.sql", ""), ("V1__a.sql.conf", "executeInTransaction=false")],
     ] {
         assert!(!read(&files).unwrap()[0].has_transaction(), "{files:?}");
+    }
+}
+
+#[test]
+fn file_that_its_tool_may_skip_or_rewrite_is_doubted() {
+    for (files, part) in [
+        (empty("schema.sql 1_a.sql"), "`schema.sql` has run before the migration `1_a.sql`"),
+        (vec![("V1__a.sql", "SELECT '${owner}'")], "`${owner}`"),
+        (vec![("1_a.sql", "SELECT '{{.owner}}'"), ("tern.conf", "")], "`{{.owner}}`"),
+        (vec![("1_a.sql", "SELECT '{{.owner}}'\n---- create above / drop below ----")], "`{{.owner}}`"),
+    ] {
+        let doubts = of_files(&read(&files).unwrap());
+        assert!(doubts.len() == 1 && doubts[0].contains(part), "{doubts:?}");
+    }
+    for files in [
+        empty("schema.sql seed.sql"),
+        empty("schema.sql 1_a.up.sql"),
+        empty("0_schema.sql 1_a.sql post-apply.sql"),
+        empty("beforeMigrate.sql V1__a.sql"),
+        vec![("base.sql", ""), ("1_a.sql", "-- depends: base")],
+        vec![("1_a.sql", "INSERT INTO templates VALUES ('${name}', '{{.name}}')")],
+        vec![("V1__a.sql", "-- no ${name}\nSELECT '{{1},{2}}'")],
+    ] {
+        assert_eq!(of_files(&read(&files).unwrap()), [""; 0], "{files:?}");
     }
 }
