@@ -35,9 +35,9 @@ fn still_open(x: &mut Experiment<'_>) {
     lease(x);
 }
 
-/// The lease has run out in an earlier version.
-#[tumult_sim::failure_mode(id = "FM_002", fixed = "1.1", symptom = "the lease ran out")]
-#[ignore = "only its state matters"]
+/// An earlier version has lost the lease in another way.
+#[tumult_sim::failure_mode(id = "FM_002", fixed = "1.1", symptom = "the lease was stolen", search = "auto")]
+#[ignore = "other tests run it"]
 fn marked_as_fixed(x: &mut Experiment<'_>) {
     lease(x);
 }
@@ -52,6 +52,26 @@ fn kept_finding_is_hidden_only_while_its_failure_mode_is_open() {
         entry["open"] = mode.into();
         project.write(KNOWN, &json!({ "version": 1, "findings": [entry] }).to_string());
         assert!(project.read(line(&project.run(TEST, status, &[text]), " OPEN")).contains(text));
+    }
+}
+
+#[test]
+fn failure_mode_does_not_warn_of_a_finding_that_its_origin_knows() {
+    let project = Project::new();
+    project.run(TEST, 101, &[]);
+    let summary: Value = serde_json::from_str(&project.read("out/cargo-tumult/rust-planted/summary.json")).unwrap();
+    let prevent = TEST.replace("planted", "fm_002::prevent");
+    for (kept, (key, value), warns) in [
+        ("FM_002", ("accepted", "it is short"), false),
+        ("FM_002", ("open", "FM_001"), false),
+        ("FM_002", ("open", "FM_003"), true),
+        ("FM_003", ("accepted", "it is short"), true),
+    ] {
+        let mut other = summary["findings"]["list"][0]["key"].clone();
+        other[key] = value.into();
+        let own = json!({ "symptom": "the lease was stolen", "stop": "none", "open": kept });
+        project.write(KNOWN, &json!({ "version": 1, "findings": [own, other] }).to_string());
+        assert_eq!(project.run(&prevent, 0, &["1 passed"]).contains("they fail in another way"), warns);
     }
 }
 

@@ -180,7 +180,10 @@ impl Session {
     /// Panics if the token belongs to another test, or if the declared schedule is invalid.
     #[track_caller]
     pub(crate) fn search(&self) -> Search {
-        let search = Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic();
+        let mut search = Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic();
+        if let Some(mode) = &self.mode {
+            search.known.inherit(mode.id, &self.subject);
+        }
         Search { bug: self.mode.as_ref().map(|mode| mode.symptoms), ..search }
     }
 

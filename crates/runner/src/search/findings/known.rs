@@ -27,6 +27,8 @@ pub struct Known {
     entries: Vec<Entry>,
     /// The entries whose failure modes are fixed or gone.
     lapsed: Vec<Entry>,
+    /// For a failure mode, the entries of the test from which it was kept.
+    inherited: Vec<Entry>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -75,22 +77,39 @@ impl Known {
     /// # Errors
     /// Returns an error with the path if the file exists, but cannot be read.
     pub fn read(folder: &Path, test: &str) -> Result<Self, Error> {
-        let path = folder.join(file_name(test)).with_extension(EXTENSION);
+        Self::read_file(folder.join(file_name(test)).with_extension(EXTENSION))
+    }
+
+    fn read_file(path: PathBuf) -> Result<Self, Error> {
         let entries = match fs::read(&path).and_then(|bytes| decoded(&bytes)) {
             Ok(text) => parse(&text),
             Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(vec![]),
             Err(e) => Err(e.to_string()),
         };
         let error = |why: String| Error::new(Kind::Io, format!("read the known findings in `{}`: {why}", shown(&path)));
-        Ok(Self { entries: entries.map_err(error)?, path, lapsed: vec![] })
+        Ok(Self { entries: entries.map_err(error)?, path, ..Self::default() })
     }
 
     /// Does the same for a search, for which a kept finding is known only while its failure mode is open.
     pub(in crate::search) fn in_force(folder: &Path, subject: &Subject) -> Result<Self, Error> {
-        let (all, modes) = (Self::read(folder, &subject.id)?, LazyCell::new(|| modes::beside(subject)));
-        let holds = |entry: &Entry| entry.open.as_ref().is_none_or(|id| modes.get(id) == Some(&true));
-        let (entries, lapsed) = all.entries.into_iter().partition(holds);
-        Ok(Self { path: all.path, entries, lapsed })
+        let all = Self::read(folder, &subject.id)?;
+        let (entries, lapsed) = split_lapsed(all.entries, subject);
+        Ok(Self { entries, lapsed, ..all })
+    }
+
+    /// Adds the known findings of the test in the same directory that has kept the failure mode `id`.
+    pub(in crate::search) fn inherit(&mut self, id: &str, subject: &Subject) {
+        let Some(Ok(files)) = self.path.parent().map(fs::read_dir) else { return };
+        let paths = files.flatten().map(|file| file.path()).filter(|path| path.to_string_lossy().ends_with(EXTENSION));
+        // An invalid file fails its own test.
+        let tests = paths.filter_map(|path| Self::read_file(path).ok());
+        let origins = tests.filter(|test| test.entries.iter().any(|entry| entry.open.as_deref() == Some(id)));
+        (self.inherited, _) = split_lapsed(origins.flat_map(|test| test.entries).collect(), subject);
+    }
+
+    /// Returns whether the test from which a failure mode was kept knows a finding.
+    pub(in crate::search) fn is_inherited(&self, key: &Key) -> bool {
+        self.inherited.iter().any(|entry| entry.key().covers(key))
     }
 
     /// Returns the path of the file.
@@ -133,6 +152,12 @@ impl Known {
         let json = serde_json::to_string_pretty(&stored).expect("entries are serializable") + "\n";
         atomic_file::replace(&self.path, json.as_bytes())
     }
+}
+
+/// Returns the entries that apply, and those whose failure modes are fixed or gone.
+fn split_lapsed(entries: Vec<Entry>, subject: &Subject) -> (Vec<Entry>, Vec<Entry>) {
+    let modes = LazyCell::new(|| modes::beside(subject));
+    entries.into_iter().partition(|entry| entry.open.as_ref().is_none_or(|id| modes.get(id) == Some(&true)))
 }
 
 /// Returns the entries of a file, or its mistake with the fix.

@@ -68,7 +68,9 @@ impl Auto<'_> {
         }
         match (&run.failure, self.search.bug) {
             (Some(failure), Some(bug)) if !bug.match_failure(failure) => {
-                self.record_other_failure(failure);
+                if !self.search.known.is_inherited(&self.of_failure(case, run, failure).key) {
+                    self.record_other_failure(failure);
+                }
                 vec![]
             }
             (Some(failure), _) => vec![self.of_failure(case, run, failure)],
