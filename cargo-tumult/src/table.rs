@@ -129,7 +129,8 @@ pub(crate) fn findings(summaries: &[Record], selected: impl Fn(&Findings) -> boo
 /// Lists the remarks and the problems of the tests.
 pub(crate) fn notes(summaries: &[Record]) -> String {
     let remarks = summaries.iter().flat_map(Record::remarks).map(|remark| format!("note: {remark}"));
-    let lines = under_faults::failures(summaries).into_iter().chain(remarks).chain(under_faults::timeouts(summaries));
+    let lines =
+        under_faults::failures(summaries).into_iter().chain(remarks).chain(under_faults::shared_problems(summaries));
     let lines = lines.chain(under_faults::early_ends(summaries));
     lines.chain(summaries.iter().flat_map(Record::problem_lines)).map(|line| one_line(&line) + "\n").collect()
 }

@@ -41,17 +41,11 @@ fn describe(CausedFailure { failure, faults, trigger, replay }: &CausedFailure) 
 pub(crate) fn early_ends(records: &[Record]) -> Option<String> {
     let ledgers = records.iter().filter_map(|record| record.obligations.as_ref());
     let runs: u64 = ledgers.flat_map(|ledger| ledger.counts(Obligation::EarlyEnds)).map(|(_, runs)| runs).sum();
-    (runs > 0).then(|| {
-        format!(
-            "note: {} left out {REST_OF_SUITE}, so a hang in a later test can be missed; \
-             `--must-pass`, or `must_pass = true` in a file, runs all tests",
-            count(runs, "run")
-        )
-    })
+    (runs > 0).then(|| format!("note: {} left out {REST_OF_SUITE}, because `hangs` is allowed", count(runs, "run")))
 }
 
-/// Returns one note for each problem with timeouts, which all tests with the same client share.
-pub(crate) fn timeouts(records: &[Record]) -> Vec<String> {
+/// Returns one note for each problem that many tests can share, such as the missing timeout of their client.
+pub(crate) fn shared_problems(records: &[Record]) -> Vec<String> {
     let note = |(obligation, problem): (Obligation, &str)| {
         let ledgers = records.iter().filter_map(|record| Some((&record.test, record.obligations.as_ref()?)));
         let mut all = ledgers.filter_map(|(test, ledger)| {
@@ -63,6 +57,7 @@ pub(crate) fn timeouts(records: &[Record]) -> Vec<String> {
     let problems = [
         (Obligation::Timeout, "timeouts are missing"),
         (Obligation::TrippedTimeouts, "stalled threads have exceeded a timeout"),
+        (Obligation::Omissions, "work may have been left out"),
     ];
     problems.into_iter().filter_map(note).collect()
 }
@@ -80,7 +75,7 @@ mod tests {
             let mut ledger = Ledger::default();
             ledger.miss(Obligation::Timeout, "", &|| "it waits".into());
             ledger.allow(allowed.parse().unwrap());
-            timeouts(&vec![Record { obligations: Some(ledger), ..summary().into() }; 22])
+            shared_problems(&vec![Record { obligations: Some(ledger), ..summary().into() }; 22])
         };
         assert_eq!(notes("panics"), ["note: timeouts are missing in 22 tests; fm_001::repro: it waits"]);
         assert!(notes("missing-timeouts").is_empty());

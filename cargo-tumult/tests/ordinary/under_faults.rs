@@ -47,20 +47,26 @@ fn stall_is_a_finding_if_it_causes_a_hang_and_a_note_if_it_trips_a_timeout() {
 }
 
 #[test]
-fn pytest_ends_once_a_test_has_passed_after_the_fault() {
+fn pytest_runs_its_whole_suite_unless_hangs_are_allowed() {
     let user = User::new("faults pytest");
-    let suite = "import os, redis
+    let suite = "import os, redis, time
 def ask(*words): return redis.from_url(os.environ['REDIS_URL'], retry=None).execute_command(*words)
 def test_write():
     try: ask('SET', 'n', 1)
     except redis.ConnectionError: open('/tmp/disturbed', 'w'); assert 2 == 1
 def test_next(): pass
 def test_last():
-    while os.path.exists('/tmp/disturbed'): pass
+    while os.path.exists('/tmp/disturbed') and os.getenv('HANGS'): time.sleep(1)
 ";
     std::fs::create_dir_all(&user.0).unwrap();
     std::fs::write(user.0.join("test_suite.py"), suite).unwrap();
     let python = "$(readlink $(command -v python-with-drivers))";
-    user.run(&format!(r#"cd "$OWN" && cargo tumult exec --server redis --search requests -- {python} -m pytest -q"#))
-        .has(0, &["1 passed", "test_suite.py:5: assert 2 == 1", "runs left out the rest of the suite"]);
+    let search = |options: &str| {
+        user.run(&format!(
+            r#"cd "$OWN" && cargo tumult exec --server redis --search requests {options} -- {python} -m pytest -q"#
+        ))
+    };
+    search("--env HANGS=1").has(1, &["1 hanging"]);
+    assert!(!search("--strict").has(0, &["1 passed", "test_suite.py:5: assert 2 == 1"]).text.contains("left out"));
+    search("--env HANGS=1 --allow hangs").has(0, &["1 passed", "runs left out the rest of the suite"]);
 }

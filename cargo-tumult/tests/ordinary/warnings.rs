@@ -136,6 +136,7 @@ fn test_that_looks_for_docker_is_told_about_images_and_not_run_natively() {
         run_in(&user, "edition = '2024'", source, &format!("rm -f ran; {test}; test -e ran"))
     };
     run("needs").has(1, &["MISSING Docker", "Compose file", "--deployment", "1 always failing"]);
-    run("skips").has(1, &["has not found Docker, so it may skip its work", "1 passed"]);
+    run("skips").has(1, &["note: work may have been left out", "has not found Docker", "1 passed"]);
+    run_in(&user, "edition = '2024'", source, "cargo tumult test --lib --seeds 1 skips --strict").has(0, &[]);
     run("mentions").has(0, &["NATIVE"]);
 }

@@ -9,6 +9,7 @@ use tumult_sim::journal::Outcome;
 use super::check::parse_fault;
 use super::definition::{Definition, When};
 use super::random_faults::RandomFaults;
+use crate::plain_test;
 
 /// Makes the records of a run that has ended. `orphans` describes the pins in the folder whose experiment is gone.
 pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
@@ -17,6 +18,7 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
         record_faults_of_clients(ledger, definition);
         record_disk_model(ledger, definition, sim.plan());
         record_long_outage(ledger, definition, sim);
+        record_runners(ledger, definition, sim);
         for text in orphans {
             ledger.miss(Obligation::Pin, text, &|| text.clone());
         }
@@ -74,5 +76,19 @@ fn record_long_outage(ledger: &mut Ledger, definition: &Definition, sim: &Sim) {
         ledger.record(Obligation::FaultGroup, "long_outage", has_occurred, &|| {
             "no seed had a long outage; run more seeds, and let `kinds` have a fault with a duration".into()
         });
+    }
+}
+
+/// Records whether each machine that runs a test has ended. The run does not wait for machines.
+fn record_runners(ledger: &mut Ledger, definition: &Definition, sim: &Sim) {
+    for machine in &definition.machines {
+        let command = machine.command.0.split_first();
+        if command.is_some_and(|(program, arguments)| plain_test::is_runner(program.as_ref(), arguments)) {
+            for name in &machine.name.0 {
+                ledger.record(Obligation::Check, &format!("machine {name}"), !sim.is_running(sim.process_named(name)), &|| {
+                    format!("the run ends before the machine {name}, so its result is lost; declare it in the table `test`")
+                });
+            }
+        }
     }
 }

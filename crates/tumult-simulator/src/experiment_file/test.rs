@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::Deserialize;
+use tumult_base::judge::Ledger;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 use tumult_sim::process::{self, Command, OrdinaryMachine};
@@ -62,7 +63,7 @@ impl Test {
         sim.ordinary_machine(process, &machine);
         sim.declare_test(process, definition.has_phases());
         test_servers::serve_test(sim, definition);
-        plain_test::note_runner(sim, program.as_ref(), arguments);
+        plain_test::note_runner(sim, program.as_ref(), arguments, &Ledger::default());
     }
 
     pub(super) fn wait(&self, sim: &mut Sim) {

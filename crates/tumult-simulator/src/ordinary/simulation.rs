@@ -118,7 +118,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &'static Machine) -> Proce
     set_up(sim, process, request, &machine.ordinary);
     sim.apply_variations(process);
     sim.test_properties().command = (!request.is_test).then_some(process.0);
-    plain_test::note_runner(sim, &request.program, &request.arguments);
+    plain_test::note_runner(sim, &request.program, &request.arguments, &request.ledger());
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);
@@ -183,10 +183,11 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
             || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
         ledger.miss(Obligation::Connection, &option, &why);
     }
-    if executables.unserved_ports.contains(&DOCKER_PORT) {
+    // Some libraries only look whether Docker exists, so this is a note. A test that has used a server has done its work.
+    if executables.unserved_ports.contains(&DOCKER_PORT) && executables.contacts.entries().is_empty() {
         let why =
             || format!("it passes although it has not found Docker, so it may skip its work; {INSTEAD_OF_DOCKER}");
-        ledger.miss(Obligation::Connection, "Docker", &why);
+        ledger.miss(Obligation::Omissions, "the work that needs Docker", &why);
     }
     let contacts = &executables.contacts;
     if !contacts.entries().is_empty() {

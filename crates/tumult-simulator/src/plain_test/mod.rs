@@ -5,6 +5,7 @@ mod output;
 
 use std::path::Path;
 
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{FAILED_TEST, PLAIN_TEST, PlainTestSettings};
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Cause, Failure, Sim};
@@ -12,16 +13,27 @@ use tumult_sim::{Cause, Failure, Sim};
 /// The lines with which std and the test harness continue after the message of a panic.
 const AFTER_MESSAGE: [&str; 6] =
     ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
+const OTHER_RUNNERS: [&str; 5] = ["artillery", "hurl", "k6", "locust", "newman"];
 
 /// Tells the searches of this process that they have a plain test.
 pub(crate) fn announce(must_pass: bool, has_deployment: bool) {
     PLAIN_TEST.get_or_init(|| PlainTestSettings { check_retries: crate::retries::check, must_pass, has_deployment });
 }
 
-/// Recognizes a command line whose suite a search can end early.
-pub(crate) fn note_runner(sim: &Sim, program: &Path, arguments: &[String]) {
-    let is_pytest = program.ends_with("pytest") || arguments.windows(2).any(|pair| pair == ["-m", "pytest"]);
-    sim.inner().executables.borrow_mut().test.is_pytest = is_pytest;
+/// Recognizes a command line whose suite a search can end early. That hides the hangs of later tests, so the run or the
+/// `options` of the command must allow all hangs.
+pub(crate) fn note_runner(sim: &Sim, program: &Path, arguments: &[String], options: &Ledger) {
+    let may_hang = sim.inner().allows(Obligation::Hang, "") || options.allows(Obligation::Hang, "");
+    sim.inner().executables.borrow_mut().test.is_pytest = may_hang && is_pytest(program, arguments);
+}
+
+/// Returns whether a command line starts a known test runner or load generator, whose exit status is its result.
+pub(crate) fn is_runner(program: &Path, arguments: &[String]) -> bool {
+    is_pytest(program, arguments) || OTHER_RUNNERS.iter().any(|name| program.ends_with(name))
+}
+
+fn is_pytest(program: &Path, arguments: &[String]) -> bool {
+    program.ends_with("pytest") || arguments.windows(2).any(|pair| pair == ["-m", "pytest"])
 }
 
 /// Records why the test in `directory` has failed. If that has ended the run, returns a cause that says more than the

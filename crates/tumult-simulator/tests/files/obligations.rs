@@ -1,6 +1,7 @@
 //! A file does not pass silently if a server misbehaves, or if one of its declarations has no effect.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 
 use crate::{Ran, WEB_STORE, run};
 
@@ -142,5 +143,18 @@ fn pins_beside_an_invalid_file_may_belong_to_it() {
         let report = crate::run_in(folder.clone(), "sibling.toml", &[]).report;
         assert!(report.contains("experiment__other.txt"), "{report}");
         assert_eq!(report.contains("unless it belongs to other.toml"), is_named, "{report}");
+    }
+}
+
+#[test]
+fn load_generator_that_outlasts_the_run_is_reported() {
+    let k6 = format!("{}/k6", env!("CARGO_TARGET_TMPDIR"));
+    fs::write(&k6, "#!/bin/sh\nexec sleep $1").unwrap();
+    fs::set_permissions(&k6, fs::Permissions::from_mode(0o755)).unwrap();
+    for ran in both("load.toml", "", &format!("command = ['{k6}', '999']")) {
+        ran.assert_fails_with(&["the run ends before the machine other", "`test`"]);
+    }
+    for ran in both("load.toml", "", &format!("command = ['{k6}', '1']")) {
+        assert_eq!(ran.code, 0, "{}", ran.report);
     }
 }
