@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use tumult_runner::search::command_name;
+use tumult_runner::search::{command_name, former_names};
 
 use super::failures::{self, Failure, Origin, Since};
 use super::{Machine, shares};
@@ -67,9 +67,24 @@ impl Night {
         serde_json::to_string_pretty(self).expect("it has only text keys") + "\n"
     }
 
+    /// Renames the failures of plain tests that were `found` again under the new ID of their check.
+    fn with_current_ids(mut self, found: &BTreeMap<String, Failure>) -> Self {
+        let renamed = |signature: &str| {
+            let (test, id) = signature.rsplit_once(": ")?;
+            Some(format!("{test}: {}", former_names::current_id(id)?)).filter(|current| found.contains_key(current))
+        };
+        for past in &mut self.failures {
+            if let Some(current) = renamed(&past.signature) {
+                past.signature = current;
+            }
+        }
+        self
+    }
+
     /// Groups the failures of the machines, and compares them with those of the `last` night.
     pub(super) fn of(machines: &[Machine], last: Option<Self>) -> Self {
         let mut found = failures::group(machines);
+        let last = last.map(|last| last.with_current_ids(&found));
         let results = results(machines);
         let is_repeated = last.as_ref().is_some_and(|last| {
             let present = last.failures.iter().filter(|f| f.is_present()).map(|f| &f.signature);

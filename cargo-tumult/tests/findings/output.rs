@@ -96,8 +96,8 @@ fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
         ("LOST", "requests", "kill", "kill", None),
         ("NO_RESTART", "crash-points", "kill", "power-cycle", Some("FM_002")),
         ("NO_RESTART", "operations", "kill", "kill", None),
-        ("DUPLICATE", "requests", "kill", "kill", Some("FM_001")),
-        ("DUPLICATE", "requests", "none", "pause", Some("FM_011")),
+        ("DUPLICATED", "requests", "kill", "kill", Some("FM_001")),
+        ("DUPLICATED", "requests", "none", "pause", Some("FM_011")),
         ("NO_RECOVERY", "operations", "none", "surge", Some("FM_009")),
         ("NO_RECOVERY", "operations", "kill", "kill", None),
     ] {

@@ -27,9 +27,26 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     let found = retried("incr n");
     found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
     found.has(1, &["A writes `n`, and B writes it again"]);
-    user.run(found.line("REPLAY ")).has(1, &["DUPLICATE"]);
+    user.run(found.line("REPLAY ")).has(1, &["DUPLICATED"]);
     user.run(found.pin()).has(0, &["pinned in "]);
     retried("incr n").has(1, &[", pinned in "]);
+}
+
+#[test]
+fn former_id_of_a_duplicate_works_in_allowances_and_earlier_results() {
+    let user = User::new("requests former ID");
+    let retried = |options: &str| {
+        search(&user, &format!("--server redis {options}"), "timeout 1 $CLI incr n || { sleep 3; $CLI incr n; }")
+    };
+    retried("--strict --allow 'violations: DUPLICATE a retry must not'").has(0, &["1 passed"]);
+    let merge = r#"cargo tumult merge "$TUMULT_OUT" --output "$OWN/merged""#;
+    retried("").has(1, &["DUPLICATED a retry must not"]);
+    user.run(&format!(r#"{merge}; sed -i s/DUPLICATED/DUPLICATE/ "$OWN/merged/merged.json""#)).has(0, &[]);
+    retried("").has(1, &[]);
+    user.run(merge).has(1, &[]);
+    let merged: serde_json::Value = serde_json::from_str(&user.read("merged/merged.json")).unwrap();
+    let [failure] = &merged["failures"].as_array().unwrap()[..] else { panic!("{merged}") };
+    assert!(failure["signature"].as_str().unwrap().ends_with("DUPLICATED") && failure["since"] == "known", "{failure}");
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn drawn_retry_is_a_duplicate_unless_its_write_is_idempotent() {
         );
         let ran = user.run(&command);
         // A pass counts only if the search has caused a retry and checked it.
-        let (code, evidence) = if is_idempotent { (0, " retried write") } else { (1, "DUPLICATE") };
+        let (code, evidence) = if is_idempotent { (0, " retried write") } else { (1, "DUPLICATED") };
         if ran.code != code || !ran.text.contains(evidence) || ran.text.contains("unchecked-retries") {
             eprintln!("case {seed}: expected `{evidence}` from\nOWN='{}'; {command}\n{}", user.0.display(), ran.text);
             wrong.push(seed);

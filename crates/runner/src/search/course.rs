@@ -43,7 +43,8 @@ pub(super) fn describe_causes(
     }
     // No single event leads to a difference from another run.
     let is_of_comparison = !best.listing.races.explanation.is_empty()
-        || failure.invariant().is_some_and(|id| id == HALF_STARTED.0 || audit::CHECKS.contains(&id));
+        || failure.invariant() == Some(HALF_STARTED.0)
+        || audit::has_found(failure);
     let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();

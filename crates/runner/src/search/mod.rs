@@ -26,6 +26,7 @@ mod evidence;
 mod exhaust;
 mod explain;
 pub mod findings;
+pub mod former_names;
 mod found;
 mod handles;
 mod isolation;

@@ -148,7 +148,7 @@ fn request_search_compares_the_data_of_a_database_in_an_image() {
         format!("tumult exec --deployment app.toml --search requests -- sh -c '{retry}'")
     };
     project.run("cp $(command -v redis-cli) .", 0, &[]);
-    project.run(&search("incr n"), 1, &["DUPLICATE"]);
+    project.run(&search("incr n"), 1, &["DUPLICATED"]);
     project.run(&search("set n 1"), 0, &[]);
 }
 

@@ -102,7 +102,7 @@ fn rows_are_counted_without_a_read() {
     shop("optimistic").assert_finding("LOST_EFFECT", "lacks its `INSERT INTO ");
     let logged = shop("optimistic log");
     assert!(logged.code == 0 && logged.report.contains("a bug unless `UPDATE accounts`"), "{}", logged.report);
-    shop("resend").assert_finding("REPEATED_EFFECT", "on reply \"COMMIT\"");
+    shop("resend").assert_finding("DUPLICATED", "on reply \"COMMIT\"");
     assert_clean(&shop(""));
 }
 

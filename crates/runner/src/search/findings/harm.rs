@@ -37,7 +37,7 @@ impl Harm {
             "LOST" => Self::LostJob,
             "LOST_UPDATE" => Self::LostUpdate,
             "WRONG_EFFECT" => Self::WrongData,
-            "REPEATED_EFFECT" | "DUPLICATE" | "DUPLICATED" => Self::Repetition,
+            "DUPLICATED" => Self::Repetition,
             "PARTIAL_EFFECT" => Self::PartialWrite,
             "STALE_CACHE" | "NEW_ERROR" | "LATE" | "TEST" => Self::Disruption,
             _ => Self::Other,

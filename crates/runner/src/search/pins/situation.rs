@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::Fingerprint;
+use crate::search::former_names::former_wording;
 use tumult_base::{MessageName, Time, stable_hash};
 use tumult_kernel::trace::{Kind, Record, RecordInternals as _, Recording};
 use tumult_runtime::net::DropReason;
@@ -96,8 +97,9 @@ impl Situation {
     }
 }
 
+/// Tokens store this hash, so it must outlast the renaming of a check.
 fn hash(failure: &Failure) -> [u8; 2] {
-    (stable_hash(failure.symptom().as_bytes()) as u16).to_le_bytes()
+    (stable_hash(former_wording(&failure.symptom()).as_bytes()) as u16).to_le_bytes()
 }
 
 fn workloads(run: &RunOutcome) -> Vec<OperationPattern> {

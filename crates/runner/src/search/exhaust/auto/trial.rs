@@ -4,7 +4,7 @@ use super::case::stop_of;
 use super::{Auto, Case};
 use crate::search::census::headline;
 use crate::search::exhaust::FAILED_TEST;
-use crate::search::exhaust::audit::{CHECKS, NO_RECOVERY, NO_RESTART};
+use crate::search::exhaust::audit::{self, NO_RECOVERY, NO_RESTART};
 use crate::search::exhaust::caused_failure::trigger_of;
 use crate::search::findings::{Finding, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
@@ -39,10 +39,10 @@ pub(super) struct Trial {
 impl Auto<'_> {
     /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
     pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
-        let is_suspicion = run.failure.as_ref().map_or_else(
-            || run.ledger.misses(Obligation::Outcome).next().is_some(),
-            |failure| failure.invariant().is_some_and(|id| CHECKS.contains(&id)),
-        );
+        let is_suspicion = run
+            .failure
+            .as_ref()
+            .map_or_else(|| run.ledger.misses(Obligation::Outcome).next().is_some(), audit::has_found);
         let findings = self.findings_of(case, &mut run);
         if is_suspicion
             && case.config.search.audit == Some(Audit::Brief)

@@ -11,6 +11,7 @@ use super::record_omission;
 use super::retries::{CheckRetries, Control, DisturbedRun, Retry};
 use super::shape::main_message;
 use crate::search::census::{Ending, headline};
+use crate::search::former_names::{RETRY, former_wording};
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
@@ -23,8 +24,7 @@ use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::{Exchange, Inspection};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
-/// The IDs and the titles of the checks.
-const DUPLICATE: (&str, &str) = ("DUPLICATE", "a retry must not repeat a write");
+/// The ID and the title of the check of transactions.
 const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
@@ -218,13 +218,13 @@ fn without_request(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, fa
 fn record_retry(run: &mut RunOutcome, retry: Retry) {
     match retry {
         Retry::Harmless => run.ledger.meet(Obligation::Retry, "", 1),
-        Retry::Duplicate(index, what) => Violation { index, check: DUPLICATE, what }.record(run),
+        Retry::Duplicate(index, what) => Violation { index, check: RETRY, what }.record(run),
         Retry::Unchecked(why) => run.ledger.miss(Obligation::Retry, &why, &|| why.clone()),
     }
 }
 
 pub(super) fn is_duplicate(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == DUPLICATE)
+    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == RETRY)
 }
 
 /// Returns the failure of a test, if a run has failed by nothing else.
@@ -314,8 +314,10 @@ impl Violation {
 
 /// Fails a run, unless it has a finding already, or allows this one.
 pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
-    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
-    if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
+    let wordings = [finding.to_string(), former_wording(&finding.to_string())];
+    let message = wordings.iter().find(|text| run.ledger.allows(Obligation::Invariant, text)).unwrap_or(&wordings[0]);
+    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| message.clone());
+    if run.ledger.fails_run(Event::Violation, message) {
         run.failure.get_or_insert(finding);
     }
 }

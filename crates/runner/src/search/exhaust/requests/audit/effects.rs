@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::tallies::{Class, Effect, Tally, tallies};
-use super::{Anomaly, LOST_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT};
+use super::{Anomaly, DUPLICATED, LOST_EFFECT, PARTIAL_EFFECT, REPETITION};
 use tumult_base::{Time, counted};
 use tumult_scenario::audit::Flow;
 use tumult_scenario::sim::RunOutcome;
@@ -161,8 +161,8 @@ impl Law {
             self.explanations.iter().map(|shares| sum(shares, demand, |it| it.sent)).collect();
         let (limit, found) = (limits?.into_iter().max()?, tally.total() - tally.harmless);
         (found > limit).then(|| Anomaly {
-            id: REPEATED_EFFECT,
-            title: format!("one request repeats its `{}`", effect.words),
+            id: DUPLICATED,
+            title: format!("{REPETITION} `{}`", effect.words),
             what: format!("it occurs {found} times, but all {} together need {limit}", self.requests()),
             // Background work runs at least once by design, and a receiver may drop duplicates.
             is_reliable: self.is_synchronous && effect.class == Class::Insertion,

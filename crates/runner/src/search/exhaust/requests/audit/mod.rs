@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use super::comparison::record_finding;
 use super::references::{References, run_plainly, unrecorded};
+use crate::search::former_names::DUPLICATED;
 use crate::search::runner::Runner;
 use effects::Laws;
 use tumult_base::judge::{Ledger, Obligation};
@@ -29,10 +30,10 @@ pub(in crate::search) const NO_RECOVERY: &str = "NO_RECOVERY";
 pub(in crate::search) const LOST_EFFECT: &str = "LOST_EFFECT";
 pub(in crate::search) const WRONG_EFFECT: &str = "WRONG_EFFECT";
 pub(in crate::search) const PARTIAL_EFFECT: &str = "PARTIAL_EFFECT";
-pub(in crate::search) const REPEATED_EFFECT: &str = "REPEATED_EFFECT";
 /// The IDs of all checks, the gravest first.
-pub(in crate::search) const CHECKS: [&str; 6] =
-    [NO_RESTART, NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, REPEATED_EFFECT];
+const CHECKS: [&str; 6] = [NO_RESTART, NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, DUPLICATED];
+/// The start of the title of `DUPLICATED` here. The checks of jobs and of retries have the same ID.
+const REPETITION: &str = "one request repeats its";
 
 /// A difference from the undisturbed run.
 #[derive(Debug)]
@@ -137,6 +138,12 @@ impl Auditor {
             run.ledger = run.ledger.only_allowances();
         }
     }
+}
+
+/// Returns whether one of these checks has found a failure.
+pub(in crate::search) fn has_found(failure: &Failure) -> bool {
+    let Cause::Violation { id, title, .. } = failure.cause else { return false };
+    CHECKS.contains(&id) && (id != DUPLICATED || title.starts_with(REPETITION))
 }
 
 /// Returns whether a flow still fails at the end of a run.
