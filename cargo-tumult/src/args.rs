@@ -1,5 +1,7 @@
 //! The command line.
 
+mod help;
+
 use std::ffi::OsString;
 use std::num::IntErrorKind;
 use std::path::PathBuf;
@@ -20,9 +22,10 @@ use crate::ordinary::{Build, Crash, Exec, Machine, Test};
 use crate::realism::Realism;
 use crate::strict::Strict;
 
-/// Deterministic simulation testing: runs the tests, experiments and failure modes of a package or workspace.
+/// Deterministic simulation testing: runs tests, experiments and failure modes.
 #[derive(Debug, Parser)]
 #[command(name = "cargo-tumult", bin_name = command_name(), version, max_term_width = 120)]
+#[command(after_help = help::FIRST_STEP, mut_subcommands(help::shorten))]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -31,7 +34,7 @@ pub(crate) struct Cli {
 /// The subcommand.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Find flaky tests: run each test of a package, unchanged, in the simulation with several seeds.
+    /// Find flaky tests: run each test of a package, unchanged, with several simulation seeds.
     ///
     /// The package does not need to depend on tumult. Each flaky test gets a report and a command that replays the
     /// failure. A test that fails with every seed also runs once outside the simulation. See docs/flaky-tests.md.
@@ -45,7 +48,7 @@ pub(crate) enum Command {
     ///
     /// Exit status: 0 if the program exited with 0 for every seed, otherwise 1.
     Exec(Exec),
-    /// Simulate a power loss at every write, sync and rename of a program, and check each possible disk state.
+    /// Cut the power at every write, sync and rename of a program, and check each disk state.
     ///
     /// All commands run in the simulation. They can read the current directory, but never change real files. The result
     /// is a list of distinct causes, each with the lost operation and the missing sync. See docs/crash-points.md.
@@ -81,7 +84,7 @@ pub(crate) enum Command {
     /// The template is a directory with spec.md and mod.rs, next to the package's other failure modes or in the root of
     /// its library. It compiles, but its tests fail and list the missing parts until you fill them in.
     New(New),
-    /// Accept a finding of `auto` with a reason, so that it neither fails the search nor causes a warning.
+    /// Accept a finding of `auto` with a reason, so that it causes no failure or warning.
     ///
     /// The command writes the finding to `tumult-regressions/`, with one file per test. See docs/reference/findings.md.
     Accept(Accept),
@@ -102,16 +105,16 @@ pub(crate) enum Command {
     /// In gdb, `tumult back` and `tumult goto` move through the run by replaying it. An executable is shown as a core
     /// file. See docs/debugging.md.
     Debug(Debugging),
-    /// Write an HTML report of the latest results of all tests, with links to the reports of failing runs.
+    /// Write an HTML report of the latest results of all tests, with links to failing runs.
     Report,
-    /// Merge results from several CI machines, listing each failure once with how often and where it occurred.
+    /// Merge results from several CI machines, listing each failure once.
     ///
-    /// Each DIR contains one machine's artifacts (`target/tumult`), or one subdirectory per machine. The output is a
-    /// table, an HTML report, and JUnit XML for the CI system.
+    /// Each DIR contains one machine's artifacts (`target/tumult`), or one subdirectory per machine. The output says how
+    /// often and where each failure occurred, as a table, an HTML report, and JUnit XML for the CI system.
     ///
     /// Exit status: 0 if all tests passed on all machines, otherwise 1.
     Merge(Merge),
-    /// Check histories of client operations, recorded from a real system, for linearizability or transaction isolation.
+    /// Check recorded histories of a real system for linearizability or transaction isolation.
     ///
     /// Prints a line for each file, and explains each violation. Supported formats are JSON lines, Jepsen's EDN, and
     /// Jepsen's text log. See docs/consistency.md.
@@ -135,8 +138,9 @@ pub(crate) enum Command {
     /// The report contains the SHA-256 of each journal. Requirements without evidence come first. Runs that reproduce a
     /// failure on purpose are left out.
     Evidence(Evidence),
-    /// Compare the authors' estimates with the observed outcomes, by team, target and failure mode, and flag authors
-    /// whose confidence exceeds their accuracy.
+    /// Compare the authors' estimates with the observed outcomes.
+    ///
+    /// The results are grouped by team, target and failure mode, and flag authors whose confidence exceeds their accuracy.
     Estimates,
 }
 
@@ -192,8 +196,9 @@ pub(crate) struct Run {
     /// Number of seeds to run in parallel per test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
-    /// Search strategy; `auto` divides its time among all searches, `requests` injects faults at each distinct request of
-    /// one run, and `races` overlaps them [default: as declared].
+    /// Search strategy; `auto` divides its time among all searches [default: as declared].
+    ///
+    /// `requests` injects faults at each distinct request of one run, and `races` overlaps them.
     #[arg(long, value_name = "KIND", value_parser = ["auto", "seeds", "rates", "guided", "portfolio", "requests", "races"])]
     pub(crate) search: Option<String>,
     /// Restrict `auto`, or a request or race search, to a machine, to `startup`, or to the requests with these words. Can be repeated.

@@ -203,6 +203,7 @@ pub(super) struct Search {
     #[arg(long, value_parser = seed, conflicts_with_all = ["seeds", "time"])]
     pub(super) seed: Option<Seed>,
     /// Instead of trying seeds, disturb each distinct request to a `--server` or within a `--deployment`.
+    ///
     /// `requests` looks for hangs, duplicate writes and transactions left open, and lists how the tests fail. `races`
     /// looks for outcomes that no serial order gives. `auto` divides its time among these and all other searches.
     #[arg(long = "search", value_name = "KIND", value_parser = ["auto", "requests", "races"], conflicts_with_all = ["seeds", "seed", "vary"])]
