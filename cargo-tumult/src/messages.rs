@@ -1,4 +1,4 @@
-//! The option `--message-format`: the results of `test`, `exec` and `run` for other programs.
+//! The option `--message-format`: the results of `test`, `exec`, `crash` and `run` for other programs.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,6 @@
 //! `cargo tumult crash`: searches the crash points of a program.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -9,13 +10,16 @@ use tumult_base::judge::Allowance;
 
 use super::Machine;
 use super::launcher::Launcher;
-use super::request::Request;
+use super::request::{PROGRAMS, Request};
 use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
+use crate::messages::{self, Format};
 use crate::output::say;
 use crate::realism::Realism;
+use crate::record::Record;
 use crate::strict::Strict;
+use crate::summaries::{self, Since};
 use crate::workspace;
 
 /// The default number of states at each crash point.
@@ -30,7 +34,7 @@ const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 #[derive(Debug, Args)]
 #[command(mut_arg("faults", |faults| faults.hide(true)))]
 #[command(mut_arg("server", |server| server.hide(true)), mut_arg("server_fault", |fault| fault.hide(true)))]
-#[command(mut_arg("server_set", |setting| setting.hide(true)))]
+#[command(mut_arg("server_set", |setting| setting.hide(true)), mut_arg("deployment", |file| file.hide(true)))]
 #[command(mut_arg("timeout", |timeout| timeout.help("Virtual time after which a run fails as hung [default: 1h]")))]
 pub(crate) struct Crash {
     /// The program to run (a path, or a name in PATH) and its arguments.
@@ -71,6 +75,9 @@ pub(crate) struct Crash {
     realism: Realism,
     #[command(flatten)]
     strict: Strict,
+    /// Format of the results on standard output.
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
+    message_format: Format,
     #[command(flatten)]
     machine: Machine,
 }
@@ -97,7 +104,7 @@ impl Search {
     }
 }
 
-/// Runs the search. The simulator prints the result.
+/// Runs the search. The simulator prints the result, unless that is JSON.
 pub(crate) fn crash(args: &Crash) -> ExitCode {
     search(args).unwrap_or_else(|error| {
         say(format_args!("error: {error}"));
@@ -124,14 +131,25 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     let mut request =
         Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search).named_as_stored(None);
     request.allowed.clone_from(&args.allow);
-    let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
+    let out = workspace::artifacts_of_files();
+    let mut variables = vec![("TUMULT_OUT", out.clone())];
     variables.extend(args.strict.variable());
     variables.extend(args.realism.variable());
     let jobs = args.jobs.map(|jobs| jobs.to_string());
     for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME", &args.time), ("TUMULT_JOBS", &jobs)] {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
     }
-    let status = Launcher::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
+    let mut simulator = Launcher::find(&variables)?.command(&request)?;
+    let since = (args.message_format == Format::Json).then(|| Since::now(&out)).transpose()?;
+    if since.is_some() {
+        simulator.stdout(std::io::stderr());
+    }
+    let status = simulator.status().map_err(|e| Simulator::not_started(&e))?;
+    if let Some(since) = since.filter(|_| matches!(status.code(), Some(0 | 1 | INCOMPLETE_IN_SIMULATOR))) {
+        let record = summaries::of_test(&out, PROGRAMS, &request.name, since);
+        let record = record.ok_or_else(|| Error::new(format!("read the result in {}", out.display())))?;
+        messages::print(&[record], &Record::replay, &BTreeSet::new(), status.success())?;
+    }
     match status.code() {
         Some(code @ 0..=2) => Ok(ExitCode::from(code as u8)),
         Some(INCOMPLETE_IN_SIMULATOR) => Ok(ExitCode::from(INCOMPLETE)),

@@ -53,6 +53,25 @@ fn each_cause_is_listed_once() {
 }
 
 #[test]
+fn json_has_the_result_and_every_cause() {
+    let user = User::new("crash JSON");
+    let result = |options: &str, script: &str, code: i32| {
+        let ran = search(&user, &format!("--message-format json {options}"), IS_WHOLE, script);
+        let lines = ran.has(code, &[]).stdout.lines().map(|line| serde_json::from_str(line).expect(line));
+        let [test, last]: [serde_json::Value; 2] = lines.collect::<Vec<_>>().try_into().unwrap();
+        assert_eq!([&test["success"], &last["success"]], [code == 0; 2]);
+        test
+    };
+    let failed = result("", "echo new >next; rm file; mv next file", 1);
+    assert!(failed["result"] == "failed" && failed["report"].as_str().unwrap().contains("cause 2 of 2"), "{failed}");
+    run(&user, failed["replay"].as_str().unwrap()).has(1, &["fails with seed"]);
+    let correct = "echo new >next; sync next; mv next file";
+    assert_eq!(result("", correct, 0)["result"], "passed");
+    assert_eq!(result("--time 1ms", correct, 3)["result"], "inconclusive");
+    assert_eq!(search(&user, "--message-format json", "false", correct).has(2, &["the check exits with 1"]).stdout, "");
+}
+
+#[test]
 fn missing_sync_is_listed_beside_a_gap_in_the_same_steps() {
     search(&User::new("crash gap"), "", IS_WHOLE, "echo new >next; rm file; mv next file")
         .has(1, &["2 causes", "missing a sync of next", "after remove file file"]);

@@ -99,12 +99,12 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
 }
 
 /// Applies `--search`, or the search that has made the token of a replay. Except for `auto`, it also replaces the seeds and the
-/// random faults of a file.
+/// random faults of a file. The library applies the other strategies.
 pub(super) fn apply_search(definition: &mut Definition) {
     let asked = std::env::var("TUMULT_SEARCH").ok().and_then(|kind| serde_json::from_value(kind.trim().into()).ok());
     let asked = replay().filter(|token| token.is_of_auto).map(|_| Search::Auto).or(asked);
     let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
-    let Some(search) = asked.filter(|_| is_replaceable) else { return };
+    let Some(search) = asked.filter(|search| is_replaceable && search.is_directed()) else { return };
     definition.search = Some(search);
     definition.max_faults.take_if(|_| search != Search::Requests);
     if search != Search::Auto {
@@ -134,6 +134,10 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
                 Search::Requests => &*format!("requests, max_faults = {}", definition.max_faults.unwrap_or(1)).leak(),
                 Search::Races => "races",
                 Search::Auto => "auto",
+                Search::Seeds => "seeds",
+                Search::Rates => "rates",
+                Search::Guided => "guided",
+                Search::Portfolio => "portfolio",
             })),
         isolated: false,
         checked: false,

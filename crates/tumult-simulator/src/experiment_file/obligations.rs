@@ -30,7 +30,7 @@ fn record_claims(ledger: &mut Ledger, definition: &Definition) {
     let has_faults = !definition.faults.is_empty()
         || definition.random_faults.is_some()
         || definition.crash_states.is_some()
-        || definition.search.is_some();
+        || definition.directed_search().is_some();
     let is_checked = definition.checks_data()
         || definition.has_built_in_checks()
         || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));

@@ -57,7 +57,7 @@ fn fails_run(sim: &Sim, event: Event, message: &str) -> bool {
 pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let (mut lines, mut values) = (vec![], vec![]);
     let skipped = Event::SkippedFault {
-        has_other_faults: definition.random_faults.is_some() || definition.search.is_some(),
+        has_other_faults: definition.random_faults.is_some() || definition.directed_search().is_some(),
         // A test can end before a fault is due. The warning about unused faults remains.
         is_expected: definition.tested().is_some()
             || definition.allow.iter().any(|entry| entry.0 == Allowed::SkippedFaults),

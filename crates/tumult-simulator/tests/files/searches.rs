@@ -29,6 +29,27 @@ fn random_faults_find_the_losses_of_a_ready_server() {
 }
 
 #[test]
+fn strategy_as_a_key_gives_the_runs_of_the_option() {
+    let covered = |key: &str, option: &str| {
+        let ran = run("strategy.toml", format!("{key}\n{SET}"), &[("TUMULT_SEARCH", option)]);
+        ran.assert_finding("", "");
+        let summary = std::fs::read_dir(ran.folder.join("out/experiment-files")).unwrap().next().unwrap().unwrap();
+        let summary = std::fs::read(summary.path().join("summary.json")).unwrap();
+        serde_json::from_slice::<serde_json::Value>(&summary).unwrap()["obligations"].take()
+    };
+    let guided = covered("search = 'guided'", "");
+    assert_eq!(guided, covered("search = 'seeds'", "guided"));
+    assert_ne!(guided, covered("search = 'seeds'", ""));
+
+    let refused = |text: &str, reason: &str| {
+        let ran = run("strategy.toml", format!("search = 'guided'\n{text}"), &[]);
+        assert!(ran.code == 2 && ran.report.contains(reason), "{}", ran.report);
+    };
+    refused(&changed(SET, "consistency", "# consistency"), "the experiment checks nothing");
+    refused(&changed(SET, "seeds = 4\nrandom_faults", "crash_states = 2\n#"), "select different searches");
+}
+
+#[test]
 fn crash_points_of_a_ready_server_name_the_missing_sync() {
     let text = changed(SET, "seeds = 4\nrandom_faults", "crash_states = 2\n# random_faults");
     let text = changed(&text, "duration = \"2s\"", "duration = \"100ms\", clients = 1, min_writes = 2");

@@ -116,18 +116,22 @@ fn crash_states(definition: &Definition) -> Result<(), Problem> {
 
 pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
     let reason = "this search has one seed, and chooses the faults itself; remove this key";
-    let has_one_seed = definition.search != Some(Search::Auto);
+    let has_one_seed = matches!(definition.search, Some(Search::Requests | Search::Races));
     let excluded = [
         ("seeds", has_one_seed && definition.seeds.is_some()),
         ("random_faults", has_one_seed && definition.random_faults.is_some()),
-        ("crash_states", definition.crash_states.is_some()),
     ];
+    require(
+        definition.crash_states.is_none() || definition.search.is_none(),
+        "crash_states",
+        "`search` and `crash_states` select different searches; remove one of them",
+    )?;
     let is_valid =
         definition.max_faults.is_none_or(|it| definition.search == Some(Search::Requests) && (1..=2).contains(&it));
     require(is_valid, "max_faults", "expected 1 or 2, and `search = \"requests\"`")?;
     let spares = definition.random_faults.as_ref().is_some_and(|random| !random.spare.0.is_empty());
     let reason = format!("{reason}{}", if spares { ", and move `spare` to the top of the file" } else { "" });
-    excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set || definition.search.is_none(), key, &reason))
+    excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set, key, &reason))
 }
 
 fn estimate(estimate: &Estimate) -> Result<(), Problem> {

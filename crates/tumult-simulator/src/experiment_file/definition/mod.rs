@@ -86,9 +86,9 @@ pub(super) struct Definition {
     /// The machine of the plain test whose servers these are, under `test` or `exec`.
     #[serde(skip)]
     pub(super) outer_test: Option<&'static str>,
-    /// The search to run instead of seeds. `auto` divides its time among all searches, and needs no checks.
+    /// The search strategy, as for `--search`. `auto` divides its time among all searches, and needs no checks.
     pub(super) search: Option<Search>,
-    /// Restricts that search to these machines, to `startup`, or to the requests with these words.
+    /// Restricts `auto`, `requests` or `races` to these machines, to `startup`, or to the requests with these words.
     #[serde(default)]
     pub(super) focus: Names,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
@@ -124,6 +124,17 @@ pub(super) enum Search {
     Auto,
     Requests,
     Races,
+    Seeds,
+    Rates,
+    Guided,
+    Portfolio,
+}
+
+impl Search {
+    /// Returns whether it derives its own faults from one run. The others only vary the seeds and the faults of the file.
+    pub(super) const fn is_directed(self) -> bool {
+        matches!(self, Self::Auto | Self::Requests | Self::Races)
+    }
 }
 
 impl Definition {
@@ -188,6 +199,11 @@ impl Definition {
             || self.clients().any(|(_, client)| client.writes() || client.judges_replies())
     }
 
+    /// Returns the search of the file, if it derives its own faults.
+    pub(super) fn directed_search(&self) -> Option<Search> {
+        self.search.filter(|search| search.is_directed())
+    }
+
     /// Returns whether the file declares any check.
     pub(super) fn has_checks(&self) -> bool {
         self.checks_data() || !self.hypotheses.is_empty()
@@ -196,7 +212,7 @@ impl Definition {
     /// Returns whether it has the search `auto`, or is only about races or interrupted starts. All bring their own checks.
     pub(super) fn has_built_in_checks(&self) -> bool {
         let mut faults = self.faults.iter().filter_map(|line| parse_fault(line).ok());
-        self.search.is_some_and(|search| search != Search::Requests || self.clients().next().is_none())
+        self.directed_search().is_some_and(|search| search != Search::Requests || self.clients().next().is_none())
             || self.random_faults.is_none()
                 && !self.faults.is_empty()
                 && faults.all(|fault| fault.what.kind() == FaultKind::Race || fault.is_of_startup())
