@@ -45,6 +45,15 @@ pub struct Target {
     pub(super) addresses: Vec<String>,
     pub(super) service: Service,
     pub(super) executables: Vec<PathBuf>,
+    pub(super) login: Option<Login>,
+}
+
+/// The arguments of [`Target::login`].
+#[derive(Clone)]
+pub(super) struct Login {
+    pub(super) user: String,
+    pub(super) password: String,
+    pub(super) database: String,
 }
 
 #[derive(Clone, Debug)]
@@ -162,12 +171,18 @@ impl Target {
         self
     }
 
+    /// Lets the built-in clients of `PostgreSQL`, `MariaDB` or Redis log in. An empty `user` is Redis's default user. SQL
+    /// workloads create their tables in `database`, which Redis ignores.
+    pub fn login(self, user: impl Into<String>, password: impl Into<String>, database: impl Into<String>) -> Self {
+        Self { login: Some(Login { user: user.into(), password: password.into(), database: database.into() }), ..self }
+    }
+
     pub(super) fn has_compare_and_set(&self) -> bool {
         !matches!(&self.service, Service::Templates(templates) if templates.get("cas").is_none())
     }
 
     fn of(service: Service, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { addresses: addresses.into_iter().map(Into::into).collect(), service, executables: vec![] }
+        Self { addresses: addresses.into_iter().map(Into::into).collect(), service, executables: vec![], login: None }
     }
 
     pub(super) fn protocol(&self) -> Option<Protocol> {
@@ -193,5 +208,11 @@ impl From<&Servers> for Target {
 impl fmt::Debug for Connector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Connector").field(&self.kind()).finish()
+    }
+}
+
+impl fmt::Debug for Login {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Login").field("user", &self.user).finish_non_exhaustive()
     }
 }

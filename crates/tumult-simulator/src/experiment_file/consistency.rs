@@ -97,9 +97,6 @@ impl Consistency {
         let has_workloads = self.server(definition).is_none_or(|n| definition.servers[n].protocol().is_some());
         require(has_workloads, &key, "S3 has no built-in workloads; name the address of the service that uses it")?;
         if ways == 0 {
-            let login = self.server(definition).map(|n| definition.servers[n].login());
-            let is_locked = login.is_some_and(|it| it.password.is_some() && ["", "postgres"].contains(&&*it.user));
-            require(!is_locked, &key, "the built-in clients send no password; remove it from the server")?;
             let reason = "expected the name of one entry of `servers`; addresses need `protocol`, `http` or `commands`";
             require(self.of.0.len() == 1 && !self.of.0[0].contains(':'), &key, reason)?;
             return is_among(&self.of.0[0], definition.servers.iter().map(|it| &*it.name), "entry of `servers`", &key);
@@ -149,7 +146,12 @@ impl Consistency {
     fn target(&self, definition: &Definition, servers: &[Option<Servers>]) -> Target {
         let ready = self.server(definition).and_then(|n| servers[n].as_ref());
         let own = self.own_target(&ready.map_or_else(|| self.of.0.clone(), Servers::addresses));
-        own.or_else(|| ready.map(Target::from)).expect("`of` was checked")
+        let target = own.or_else(|| ready.map(Target::from)).expect("`of` was checked");
+        let host = self.of.0.first().and_then(|address| address.split(':').next());
+        match definition.logins().find(|(name, login)| Some(*name) == host && login.is_needed_by_workloads()) {
+            Some((_, login)) => target.login(login.user, login.password.unwrap_or_default(), login.database),
+            None => target,
+        }
     }
 
     /// Returns a target that accepts the same settings as [`Self::target`]. A ready server has no port before it is declared.

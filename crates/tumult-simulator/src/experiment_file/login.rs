@@ -52,6 +52,15 @@ impl Login {
         Ok(client)
     }
 
+    /// Returns whether the server refuses the default login of the built-in workloads.
+    pub(super) fn is_needed_by_workloads(&self) -> bool {
+        match self.kind {
+            ServerKind::Redis => self.password.is_some(),
+            ServerKind::Postgres if self.is_preset => self.password.is_some() && self.user == "postgres",
+            _ => !self.is_preset,
+        }
+    }
+
     /// Describes a server that is no preset for the searches.
     pub(super) fn database(&self) -> Database {
         let database = match self.kind {

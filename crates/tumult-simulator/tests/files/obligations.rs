@@ -158,3 +158,20 @@ fn load_generator_that_outlasts_the_run_is_reported() {
         assert_eq!(ran.code, 0, "{}", ran.report);
     }
 }
+
+#[test]
+fn built_in_clients_log_in_with_the_password_of_their_server() {
+    let file = |options: &str| {
+        let text = format!(
+            "title = 'login'\nseeds = 1\nfaults = ['at 500ms power-loss cache for 100ms']\n\
+             servers = [{{ name = 'db', kind = 'postgres', password = 'planted' }}, \
+             {{ name = 'cache', kind = 'redis', user = 'app', password = 'planted', options = {{ {options} }} }}]\n\
+             consistency = [{{ workload = 'register', of = 'db', duration = '2s' }}, {{ workload = 'set', of = 'cache', duration = '2s' }}]"
+        );
+        run("login.toml", text, &[("TUMULT_STRICT", "1")])
+    };
+    file("appendonly = 'yes', appendfsync = 'always'").assert_finding("", "");
+    let lost = file("appendonly = 'no'");
+    lost.assert_finding("lost", "power-loss cache");
+    assert!(!lost.report.contains("planted"), "{}", lost.report);
+}

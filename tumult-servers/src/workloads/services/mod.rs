@@ -20,7 +20,7 @@ use crate::clients::Error;
 pub(super) fn connector(workload: &Workload, target: &Target) -> Result<Connector, String> {
     let protocol = target.protocol().expect("the target has a known protocol");
     let of_kind = |kind| match protocol {
-        Protocol::Postgres | Protocol::Mysql => sql::connector(kind, workload, protocol),
+        Protocol::Postgres | Protocol::Mysql => sql::connector(kind, workload, protocol, target.login.clone()),
         Protocol::Redis => Some(redis::connector(kind, workload, target)),
         Protocol::Etcd => etcd::connector(kind, workload),
         Protocol::Nats => nats::connector(kind, workload, target),

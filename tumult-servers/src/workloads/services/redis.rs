@@ -8,7 +8,7 @@ use tumult_sim::check::transactions::ListOp;
 
 use crate::clients::{Error, RedisClient, number};
 use crate::workloads::scripts::has_append;
-use crate::workloads::target::{Connector, Service};
+use crate::workloads::target::{Connector, Login, Service};
 use crate::workloads::{AppendClient, BankClient, Kind, QueueClient, RegisterClient, SetClient, Target, Workload};
 
 const COMPARE_AND_SET: &str =
@@ -25,9 +25,14 @@ pub(super) fn connector(kind: Kind, workload: &Workload, target: &Target) -> Con
         }
         _ => None,
     };
+    let login = target.login.clone();
     let connect = move |address: &str, timeout| {
         let address = sentinels.as_ref().map_or_else(|| Ok(address.into()), |it| it.ask(address, timeout))?;
         let mut redis = RedisClient::connect(&address, timeout)?;
+        if let Some(Login { user, password, .. }) = &login {
+            let user = Some(user.as_str()).filter(|user| !user.is_empty());
+            redis.call(["AUTH"].into_iter().chain(user).chain([password.as_str()]))?;
+        }
         if redis.call(["ROLE"])?[0] != "master" {
             return Err(Error::Refused(format!("{address} is no primary")));
         }

@@ -8,15 +8,30 @@ use tumult_sim::process::{random_bool, random_duration};
 use super::after_transfer;
 use crate::clients::{Error, MysqlClient, PostgresClient, number};
 use crate::workloads::driver::sleep;
-use crate::workloads::target::Connector;
+use crate::workloads::target::{Connector, Login};
 use crate::workloads::{AppendClient, BankClient, Kind, Protocol, RegisterClient, SetClient, SqlIsolation, Workload};
 
-pub(super) fn connector(kind: Kind, workload: &Workload, protocol: Protocol) -> Option<Connector> {
+pub(super) fn connector(
+    kind: Kind,
+    workload: &Workload,
+    protocol: Protocol,
+    login: Option<Login>,
+) -> Option<Connector> {
     let (name, isolation) = (workload.name, workload.isolation.unwrap_or(SqlIsolation::Serializable));
     let connect = move |address: &str, timeout| {
         let open = if protocol == Protocol::Mysql { Database::mysql } else { Database::postgres };
-        let schema = if protocol == Protocol::Mysql { "test." } else { "" };
-        Ok(Table { db: open(address, timeout)?, name: format!("{schema}tumult_{}", name.replace('-', "_")), isolation })
+        let own = login.as_ref().map(|login| &login.database).filter(|database| !database.is_empty());
+        let schema = match (protocol, own) {
+            (Protocol::Mysql, Some(database)) => format!("`{database}`."),
+            (Protocol::Mysql, None) => "test.".into(),
+            _ => String::new(),
+        };
+        Ok(Table {
+            needs_database: protocol == Protocol::Mysql && own.is_none(),
+            db: open(address, login.as_ref(), timeout)?,
+            name: format!("{schema}tumult_{}", name.replace('-', "_")),
+            isolation,
+        })
     };
     match kind {
         Kind::Register => Some(Connector::register(connect)),
@@ -35,8 +50,14 @@ enum Database {
 }
 
 impl Database {
-    fn postgres(address: &str, timeout: Duration) -> Result<Self, Error> {
-        let mut db = PostgresClient::connect(address, timeout)?;
+    fn postgres(address: &str, login: Option<&Login>, timeout: Duration) -> Result<Self, Error> {
+        let mut db = match login {
+            Some(Login { user, password, database }) => {
+                let session = [("user", &**user), ("password", password), ("database", database)];
+                PostgresClient::connect_with(address, &session, timeout)?
+            }
+            None => PostgresClient::connect(address, timeout)?,
+        };
         let (idle_ms, lock_ms) = (timeout.as_millis().max(1), (timeout / 10).as_millis().max(1));
         let settings = format!("SET idle_in_transaction_session_timeout = {idle_ms}; SET lock_timeout = {lock_ms}");
         if db.query(&format!("{settings}; SELECT pg_is_in_recovery()"))? != [["f"]] {
@@ -45,8 +66,11 @@ impl Database {
         Ok(Self::Postgres(db))
     }
 
-    fn mysql(address: &str, timeout: Duration) -> Result<Self, Error> {
-        let mut db = MysqlClient::connect(address, timeout)?;
+    fn mysql(address: &str, login: Option<&Login>, timeout: Duration) -> Result<Self, Error> {
+        let mut db = match login {
+            Some(login) => MysqlClient::connect_as(address, &login.user, &login.password, timeout)?,
+            None => MysqlClient::connect(address, timeout)?,
+        };
         // The first limit also ends idle sessions without a transaction, so it is longer.
         let (idle_s, lock_s) = ((5 * timeout).as_secs().max(1), (timeout / 2).as_secs().max(1));
         db.query(&format!("SET wait_timeout = {idle_s}, innodb_lock_wait_timeout = {lock_s}"))?;
@@ -66,6 +90,8 @@ struct Table {
     db: Database,
     name: String,
     isolation: SqlIsolation,
+    /// Whether it lies in the database `test`, which may be missing.
+    needs_database: bool,
 }
 
 impl Table {
@@ -95,7 +121,7 @@ impl Table {
 
     /// Creates the table, with the key `id` and these further `columns`, and inserts the `rows` that it lacks.
     fn create(&mut self, columns: &str, rows: &[String]) -> Result<(), Error> {
-        if self.is_mysql() {
+        if self.needs_database {
             self.query("CREATE DATABASE IF NOT EXISTS test")?;
         }
         self.query(&format!("CREATE TABLE IF NOT EXISTS $table (id bigint PRIMARY KEY{columns})"))?;
