@@ -187,3 +187,18 @@ fn run_that_is_kinder_than_docker_does_not_pass_silently() {
         project.run(&format!("{variables} tumult run app.toml --strict"), code, &[part]);
     }
 }
+
+#[test]
+fn built_in_workloads_log_in_to_databases_in_images() {
+    let file = "title = 'logins'
+        seeds = 1
+        machines = [
+            { name = 'db', image = 'IMAGES:postgres', env.POSTGRES_PASSWORD = 'first' },
+            { name = 'maria', image = 'IMAGES:mariadb', env = { MARIADB_DATABASE = 'shop', MARIADB_USER = 'app', MARIADB_PASSWORD = 'second' } },
+        ]
+        consistency = [
+            { workload = 'set', of = 'db:5432', protocol = 'postgres', duration = '1s' },
+            { workload = 'register', of = 'maria:3306', protocol = 'mysql', duration = '1s' },
+        ]";
+    Project::new("logins", &[("app.toml", file)]).run("tumult run app.toml --strict", 0, &[]);
+}

@@ -148,6 +148,8 @@ pub(super) struct Deployment {
 pub(super) struct RestartPolicy {
     pub(super) condition: Option<String>,
     pub(super) max_attempts: Option<u32>,
+    pub(super) delay: Option<String>,
+    pub(super) window: Option<String>,
 }
 
 impl Project {

@@ -38,6 +38,10 @@ pub(super) fn machine(project: &Project, name: &str, entry: Option<Machine>) -> 
             service.ignored.push(("restart".into(), "it must succeed at once, unless a fault interrupts it".into()));
         }
     }
+    if declared.deploy.restart_policy.as_ref().is_some_and(|policy| policy.delay.is_some() || policy.window.is_some()) {
+        let instead = "only its `condition` and `max_attempts` apply, and the machine's `restart_delay`";
+        service.ignored.push(("deploy.restart_policy".into(), instead.into()));
+    }
     set_network(&mut service, project, &machine.name.0)?;
     // A command without an image is a program of the real machine, such as a local build.
     if machine.image.is_some() || machine.command.0.is_empty() {

@@ -89,10 +89,14 @@ fn key_without_an_effect_is_named_unless_no_container_notices_it() {
     let web = json!({
         "ulimits": {"nofile": 5}, "hostname": "front", "ports": [{"target": 53, "protocol": "udp"}], "networks": {"b": null},
         "tmpfs": ["/run:size=1m"], "labels": {"a": "b"}, "x-own": 1, "tty": false, "network_mode": "bridge",
+        "deploy": {"restart_policy": {"delay": "5s"}},
     });
-    let all = machines("", &json!({"db": {"networks": {"a": null}}, "web": web}));
+    let all = machines(
+        "",
+        &json!({"db": {"networks": {"a": null}, "deploy": {"restart_policy": {"max_attempts": 2}}}, "web": web}),
+    );
     let keys = |machine| service(machine).ignored.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>().join(" ");
-    assert_eq!([keys(&all[0]), keys(&all[1])], ["", "hostname networks ports ulimits tmpfs"]);
+    assert_eq!([keys(&all[0]), keys(&all[1])], ["", "deploy.restart_policy hostname networks ports ulimits tmpfs"]);
 }
 
 #[test]
