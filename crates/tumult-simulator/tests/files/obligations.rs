@@ -1,6 +1,7 @@
 //! A file does not pass silently if a server misbehaves, or if one of its declarations has no effect.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 
 use crate::{Ran, WEB_STORE, run};
 
@@ -143,4 +144,34 @@ fn pins_beside_an_invalid_file_may_belong_to_it() {
         assert!(report.contains("experiment__other.txt"), "{report}");
         assert_eq!(report.contains("unless it belongs to other.toml"), is_named, "{report}");
     }
+}
+
+#[test]
+fn load_generator_that_outlasts_the_run_is_reported() {
+    let k6 = format!("{}/k6", env!("CARGO_TARGET_TMPDIR"));
+    fs::write(&k6, "#!/bin/sh\nexec sleep $1").unwrap();
+    fs::set_permissions(&k6, fs::Permissions::from_mode(0o755)).unwrap();
+    for ran in both("load.toml", "", &format!("command = ['{k6}', '999']")) {
+        ran.assert_fails_with(&["the run ends before the machine other", "`test`"]);
+    }
+    for ran in both("load.toml", "", &format!("command = ['{k6}', '1']")) {
+        assert_eq!(ran.code, 0, "{}", ran.report);
+    }
+}
+
+#[test]
+fn built_in_clients_log_in_with_the_password_of_their_server() {
+    let file = |options: &str| {
+        let text = format!(
+            "title = 'login'\nseeds = 1\nfaults = ['at 500ms power-loss cache for 100ms']\n\
+             servers = [{{ name = 'db', kind = 'postgres', password = 'planted' }}, \
+             {{ name = 'cache', kind = 'redis', user = 'app', password = 'planted', options = {{ {options} }} }}]\n\
+             consistency = [{{ workload = 'register', of = 'db', duration = '2s' }}, {{ workload = 'set', of = 'cache', duration = '2s' }}]"
+        );
+        run("login.toml", text, &[("TUMULT_STRICT", "1")])
+    };
+    file("appendonly = 'yes', appendfsync = 'always'").assert_finding("", "");
+    let lost = file("appendonly = 'no'");
+    lost.assert_finding("lost", "power-loss cache");
+    assert!(!lost.report.contains("planted"), "{}", lost.report);
 }

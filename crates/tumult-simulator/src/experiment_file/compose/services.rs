@@ -25,14 +25,18 @@ pub(super) fn machine(project: &Project, name: &str, entry: Option<Machine>) -> 
     let mut dependencies = project.services.values().filter_map(|other| other.depends_on.get(name));
     machine.one_off |= dependencies.any(|dependency| dependency.condition == Condition::Completed);
 
-    let mut service =
-        Service { name: name.into(), after: declared.depends_on.keys().cloned().collect(), ..Service::default() };
+    let after = declared.depends_on.iter().map(|(other, dependency)| (other.clone(), dependency.condition)).collect();
+    let mut service = Service { name: name.into(), after, ..Service::default() };
     if machine.restart.is_none() {
         set_restart(&mut machine, name, declared)?;
         if machine.one_off && machine.restarts() {
             (machine.restart, machine.restart_limit) = (None, None);
             service.ignored.push(("restart".into(), "it must succeed at once, unless a fault interrupts it".into()));
         }
+    }
+    if declared.deploy.restart_policy.as_ref().is_some_and(|policy| policy.delay.is_some() || policy.window.is_some()) {
+        let instead = "only its `condition` and `max_attempts` apply, and the machine's `restart_delay`";
+        service.ignored.push(("deploy.restart_policy".into(), instead.into()));
     }
     set_network(&mut service, project, &machine.name.0)?;
     // A command without an image is a program of the real machine, such as a local build.
@@ -146,7 +150,9 @@ fn set_container(machine: &mut Machine, service: &mut Service, project: &Project
     Ok(())
 }
 
-fn health_check(Health { test, interval, start_period, retries, disable }: &Health) -> Result<HealthCheck, String> {
+fn health_check(
+    Health { test, interval, timeout, start_period, retries, disable }: &Health,
+) -> Result<HealthCheck, String> {
     let nanoseconds = |text: &Option<String>| {
         let text = text.as_deref().unwrap_or("0s");
         let duration = humantime::parse_duration(text).map_err(|why| format!("invalid duration `{text}`: {why}"));
@@ -155,6 +161,7 @@ fn health_check(Health { test, interval, start_period, retries, disable }: &Heal
     Ok(HealthCheck {
         test: if *disable { vec!["NONE".into()] } else { test.clone() },
         interval: nanoseconds(interval)?,
+        timeout: nanoseconds(timeout)?,
         start_period: nanoseconds(start_period)?,
         retries: *retries,
     })

@@ -7,12 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
-use super::plain_test::{DUPLICATE, PlainTestSettings, REST_OF_SUITE, is_of_test};
+use super::plain_test::{PlainTestSettings, REST_OF_SUITE, is_of_test};
 use super::record_omission;
 use super::retries::{Control, DisturbedRun, Retry};
 use super::revision::{record_finding, repeat};
 use super::shape::main_message;
 use crate::search::census::{Ending, headline};
+use crate::search::former_names::RETRY;
 use crate::search::runner::Runner;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::message::{Meaning, Message, Session, Verb};
@@ -26,6 +27,9 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
+/// The records of a disturbed run that concern the deployment, and not the test.
+const OF_DEPLOYMENT: [Obligation; 5] =
+    [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::ComposeKey, Obligation::UnexpectedReplies];
 
 #[derive(Debug)]
 pub(in crate::search) struct Comparison {
@@ -71,8 +75,7 @@ impl Comparison {
         }
         let own = run.failure.take().filter(|_| !is_at_limit);
         // The injected error explains the other warnings, such as the panic of a task.
-        let of_deployment = [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::UnexpectedReplies];
-        run.ledger.keep_only(if self.test.has_deployment { &of_deployment } else { &[] });
+        run.ledger.keep_only(if self.test.has_deployment { &OF_DEPLOYMENT } else { &[] });
         // The rest of such a run could have had a finding.
         if let Ending::Unsupported(what) | Ending::Overran(what) = &ending {
             run.ledger.miss(Obligation::Search, "limit", &|| {
@@ -183,7 +186,7 @@ fn without_request(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, fa
 fn record_retry(run: &mut RunOutcome, retry: Retry) {
     match retry {
         Retry::Harmless => run.ledger.meet(Obligation::Retry, "", 1),
-        Retry::Duplicate(index, what) => Violation { index, check: DUPLICATE, what }.record(run),
+        Retry::Duplicate(index, what) => Violation { index, check: RETRY, what }.record(run),
         Retry::Unchecked(why) => run.ledger.miss(Obligation::Retry, &why, &|| why.clone()),
     }
 }

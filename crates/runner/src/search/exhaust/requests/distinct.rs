@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
-use tumult_base::{VecSet, shortened};
+use tumult_base::{VecSet, counted, shortened};
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
 use tumult_scenario::requests::{Exchange, Pattern, transactions};
 use tumult_scenario::sim::RunOutcome;
@@ -171,7 +171,7 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     const MESSAGES_MAX: usize = 4;
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| &run.process_names[it as usize]);
     let Some(main) = main_message(exchange) else {
-        return format!("{sender} -> {receiver} a request of {} bytes", exchange.len);
+        return format!("{sender} -> {receiver} a request of {}", counted(exchange.len, "byte"));
     };
     let has_content = |it: &&Message| *it == main || it.operation().is_some() && it.text.contains(' ');
     let messages = exchange.request.iter().filter(has_content).take(MESSAGES_MAX);

@@ -3,12 +3,10 @@
 use std::sync::OnceLock;
 
 use super::retries::CheckRetries;
+use crate::search::former_names::RETRY;
 use crate::search::main_loop::RunDigest;
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
-
-/// The ID and the title of the check for repeated writes.
-pub(super) const DUPLICATE: (&str, &str) = ("DUPLICATE", "a retry must not repeat a write");
 
 /// The ID and the title of the failure of a test that has not panicked.
 pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
@@ -31,7 +29,7 @@ pub struct PlainTestSettings {
 }
 
 pub(super) fn is_duplicate(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == DUPLICATE)
+    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == RETRY)
 }
 
 /// Returns the failure of a test, if a run has failed by nothing else.

@@ -1,5 +1,6 @@
 //! The steps that all checks share which revise the verdict of a finished run.
 
+use crate::search::former_names::former_wording;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use tumult_base::judge::{Event, Obligation};
@@ -20,8 +21,10 @@ pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Opt
 
 /// Fails a run, unless it has a finding already, or allows this one.
 pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
-    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
-    if run.ledger.fails_run(Event::Violation, &finding.to_string()) {
+    let wordings = [finding.to_string(), former_wording(&finding.to_string())];
+    let message = wordings.iter().find(|text| run.ledger.allows(Obligation::Invariant, text)).unwrap_or(&wordings[0]);
+    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| message.clone());
+    if run.ledger.fails_run(Event::Violation, message) {
         run.failure.get_or_insert(finding);
     }
 }
