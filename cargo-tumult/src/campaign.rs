@@ -6,7 +6,7 @@ use std::process::{Command, ExitCode};
 use crate::args::Run;
 use crate::error::Error;
 use crate::workspace::{Campaign, Workspace};
-use crate::{cargo, messages};
+use crate::{cargo, messages, output};
 
 /// Builds the campaign that `name` stands for in release mode, and runs it with these arguments.
 pub(crate) fn run(workspace: &Workspace, campaign: Campaign<'_>, args: &Run, name: &str) -> Result<ExitCode, Error> {
@@ -15,6 +15,9 @@ pub(crate) fn run(workspace: &Workspace, campaign: Campaign<'_>, args: &Run, nam
             "use `{option}` with `{name}`: it applies to tests; for the campaign's options, run `cargo tumult run \
              {name} -- --help`"
         )));
+    }
+    for option in ignored_options(args) {
+        output::say(format_args!("warning: `{name}` ignores `{option}`, which applies to tests"));
     }
     let word = campaign.takes_word.then(|| OsString::from(name));
     let arguments: Vec<OsString> = word.into_iter().chain(args.arguments.iter().cloned()).collect();
@@ -38,17 +41,23 @@ fn test_option(args: &Run) -> Option<&'static str> {
         (time.is_some(), "--time"),
         (total_time.is_some(), "--total-time"),
         (jobs.is_some(), "--jobs"),
-        (args.search.is_some(), "--search"),
-        (!args.focus.is_empty(), "--focus"),
         (disk.is_some(), "--disk"),
-        (args.realism.variable().is_some(), "--realism"),
-        (args.strict.variable().is_some(), "--strict"),
-        (args.message_format != messages::Format::Human, "--message-format"),
         (!packages.is_empty(), "--package"),
         (features.instrument, "--instrument"),
         (!features.options().is_empty(), "--features"),
     ];
     set.into_iter().find_map(|(is_set, option)| is_set.then_some(option))
+}
+
+/// Returns the other options of tests that are set. They are not refused, so that existing scripts keep working.
+fn ignored_options(args: &Run) -> impl Iterator<Item = &'static str> {
+    let set = [
+        (args.search.is_some(), "--search"),
+        (args.strict.variable().is_some(), "--strict"),
+        (args.realism.variable().is_some(), "--realism"),
+        (args.message_format != messages::Format::Human, "--message-format"),
+    ];
+    set.into_iter().filter_map(|(is_set, option)| is_set.then_some(option))
 }
 
 /// Refuses arguments that no test uses.
@@ -64,21 +73,12 @@ pub(crate) fn refuse(args: &Run) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
-    use clap::{Args as _, FromArgMatches as _};
-
     use super::*;
 
     #[test]
-    fn every_option_of_run_is_refused() {
-        let command = Run::augment_args(clap::Command::new("run"));
-        for option in command.get_arguments().filter(|option| !option.is_positional()) {
-            let name = format!("--{}", option.get_long().unwrap());
-            let last_choice = option.get_possible_values().pop().map(|value| value.get_name().to_owned());
-            let value = last_choice.unwrap_or_else(|| if name.ends_with("time") { "1s" } else { "1" }.into());
-            let value = option.get_action().takes_values().then_some(&*value);
-            let given = command.clone().get_matches_from(["run", &name].into_iter().chain(value));
-            assert!(test_option(&Run::from_arg_matches(&given).unwrap()).is_some(), "{name}");
-        }
+    fn only_given_options_are_reported_as_ignored() {
+        assert!(ignored_options(&Run { search: Some("guided".into()), ..Run::default() }).eq(["--search"]));
+        assert_eq!(ignored_options(&Run::default()).next(), None);
     }
 
     #[test]
