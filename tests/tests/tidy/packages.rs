@@ -48,7 +48,15 @@ fn all_layers() -> Vec<&'static [&'static str]> {
 /// Returns the name and the manifest of each package.
 pub(crate) fn manifests(tree: &Tree) -> Vec<(String, toml::Table)> {
     // Separate workspaces.
-    let others = ["fuzz/", "gallery/", "tests/costs/", "tests/crates/", "tests/fixed-bugs/", "tests/s3/", "tests/servers/programs/"];
+    let others = [
+        "fuzz/",
+        "gallery/",
+        "tests/costs/",
+        "tests/crates/",
+        "tests/fixed-bugs/",
+        "tests/s3/",
+        "tests/servers/programs/",
+    ];
     let files = tree.ending(&["/Cargo.toml"]).filter(|(path, _)| !others.iter().any(|other| path.starts_with(other)));
     let parsed =
         files.map(|(path, text)| (path, text.parse::<toml::Table>().unwrap_or_else(|e| panic!("{path}: {e}"))));

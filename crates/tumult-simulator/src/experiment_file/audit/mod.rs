@@ -6,9 +6,10 @@
 mod reads;
 mod steps;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tumult_base::VecSet;
 use tumult_scenario::audit::{self, Audit, Flow, Pass, Reading};
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Observed, Sim, Time, time};
@@ -74,7 +75,7 @@ fn reading_of(Failed { reason, text }: &Failed) -> Reading {
         Reason::Mismatch | Reason::Wrong | Reason::False => audit::Answer::Mismatch,
         Reason::Query | Reason::Unsendable | Reason::Other => audit::Answer::Error,
     };
-    Reading { answer, echo: BTreeSet::new(), text: text.clone() }
+    Reading { answer, echo: VecSet::new(), text: text.clone() }
 }
 
 impl Record {

@@ -167,7 +167,9 @@ fn command_of_a_workload_begins_with_a_program_or_a_word_of_the_shell() {
             "title = 'a'\nservers = [{{ name = 'db', kind = 'redis' }}]\n[[consistency]]\nworkload = 'set'\nof = 'db'\n\
              commands.add = 'echo {{element}}'\ncommands.read = '{line}'\n"
         );
-        super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &in_repository("scripts/release")))
+        super::super::parse("x.toml", text.as_bytes(), |definition| {
+            resolve(definition, &in_repository("scripts/release"))
+        })
     };
     for line in ["cat /a", "./install.sh", "cd /; ls", "if true; then ls; fi", "A=1 ls", "(ls)"] {
         read(line).unwrap();

@@ -78,7 +78,7 @@ impl Restarts {
         let is_upgrade = config.search.ends_after == Some(StartKind::Upgrade);
         if is_upgrade {
             // The fault has also changed the work of the clients, which can include numbered tables.
-            let common = ours.schema.intersection(&usual.schema).cloned().collect();
+            let common: VecSet<String> = ours.schema.intersection(&usual.schema).cloned().collect();
             objects.retain(|object| !common.iter().any(|other| fixed_words(object).eq(fixed_words(other))));
             let idle = self.idle_tables(runner, config).unwrap_or_default();
             let has_null = |state: &State, field: &Field| state.values(field).contains_key("NULL");
