@@ -9,7 +9,7 @@ use crate::order::sort_with;
 
 /// A set that is stored as a sorted list. [`VecMap`](crate::VecMap) says when that is better than a `BTreeSet`.
 ///
-/// Collecting a set sorts only once, so it suits any number of values.
+/// Collecting a set sorts only once, so it suits any number of values. Many single insertions need a `BTreeSet`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "Vec<T>", bound(deserialize = "T: Ord + Deserialize<'de>"))]
 pub struct VecSet<T>(Vec<T>);

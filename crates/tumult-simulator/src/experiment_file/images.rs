@@ -76,13 +76,16 @@ fn probe(HealthCheck { test, interval, timeout, start_period, retries }: HealthC
         _ => return None,
     };
     let interval = if interval == 0 { INTERVAL } else { Duration::from_nanos(interval) };
-    let attempts = interval.saturating_mul(if retries == 0 { RETRIES } else { retries });
-    let unhealthy_after = attempts.saturating_add(Duration::from_nanos(start_period));
+    let timeout = if timeout == 0 { TIMEOUT } else { Duration::from_nanos(timeout) };
+    let retries = if retries == 0 { RETRIES } else { retries };
+    let after_attempts =
+        |each: Duration| each.saturating_mul(retries).saturating_add(Duration::from_nanos(start_period));
     Some(Ready {
         command: Some(Words(words)),
-        within: Some(Span(unhealthy_after.clamp(WITHIN_MIN, WITHIN_MAX))),
-        attempt_limit: Some(Span(if timeout == 0 { TIMEOUT } else { Duration::from_nanos(timeout) })),
-        unhealthy_after: Some(Span(unhealthy_after)),
+        within: Some(Span(after_attempts(interval).clamp(WITHIN_MIN, WITHIN_MAX))),
+        attempt_limit: Some(Span(timeout)),
+        // Docker begins each interval when the previous check has ended.
+        unhealthy_after: Some(Span(after_attempts(interval.saturating_add(timeout)))),
         ..Ready::default()
     })
 }

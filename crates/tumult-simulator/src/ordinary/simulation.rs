@@ -189,8 +189,10 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
             || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
         ledger.miss(Obligation::Connection, &option, &why);
     }
-    // Some libraries only look whether Docker exists, so this is a note. A test that has used a server has done its work.
-    if executables.tested.unserved_ports.contains(&DOCKER_PORT) && executables.tested.contacts.entries().is_empty() {
+    // Some libraries only look whether Docker exists, so this is a note. A test that has used a server has done its work,
+    // but a command may run many tests.
+    let has_worked = request.is_test && !executables.tested.contacts.entries().is_empty();
+    if executables.tested.unserved_ports.contains(&DOCKER_PORT) && !has_worked {
         let why =
             || format!("it passes although it has not found Docker, so it may skip its work; {INSTEAD_OF_DOCKER}");
         ledger.miss(Obligation::Omissions, "the work that needs Docker", &why);

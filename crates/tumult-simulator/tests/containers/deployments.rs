@@ -179,8 +179,8 @@ fn run_that_is_kinder_than_docker_does_not_pass_silently() {
     for (variables, code, part) in [
         ("", 0, ""),
         ("CONDITION=service_started", 1, "`web.depends_on`"),
-        ("CONDITION=service_started WEB=always RETRIES=2", 0, ""),
-        ("RETRIES=2", 1, "Docker gives up after 2s"),
+        ("CONDITION=service_started WEB=always RETRIES=1", 0, ""),
+        ("RETRIES=1", 1, "Docker gives up after 2s"),
         ("TIMEOUT=100ms", 1, "has exceeded its timeout of 100ms"),
         ("DB=no", 1, "`db.restart`"),
     ] {

@@ -1,6 +1,6 @@
 //! Counts the rows that the services commit and the calls that they make.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::shape::{main_message, outline};
 use super::flows::{answer_to, identity_of, is_read, name_of};
@@ -41,9 +41,9 @@ pub(super) struct Tally {
     /// Number of the server errors of a receiver that makes calls itself, and so may have done a part of its work.
     pub(super) abandoned: u64,
     /// The contents of the confirmed messages.
-    pub(super) identities: VecSet<u64>,
+    pub(super) identities: BTreeSet<u64>,
     /// The idempotency keys among them.
-    keys: VecSet<String>,
+    keys: BTreeSet<String>,
     /// Number of those that repeat an earlier one, but need not repeat its effect.
     pub(super) harmless: u64,
     /// The bytes of the longest message.

@@ -1,9 +1,11 @@
 //! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses the pairs to try.
 
+use std::collections::BTreeSet;
+
 use super::super::shape::{ends_session, only_prepares};
 use super::units::end_of;
+use tumult_base::fixed_words;
 use tumult_base::message::{Operation, Verb};
-use tumult_base::{VecSet, fixed_words};
 use tumult_scenario::requests::{Exchange, Listing};
 
 /// The number of a server, and a name on it; `None` if it can be any.
@@ -12,8 +14,8 @@ type Name = (u32, Option<String>);
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Footprint {
     /// These include the written names, and all other words of statements.
-    touched: VecSet<Name>,
-    pub(super) written: VecSet<Name>,
+    touched: BTreeSet<Name>,
+    pub(super) written: BTreeSet<Name>,
     /// Whether it writes with SQL.
     pub(super) changes_tables: bool,
 }
@@ -66,7 +68,7 @@ impl Footprint {
     }
 
     fn touches(&self, name @ (server, within): &Name) -> bool {
-        let first = self.touched.iter().find(|(own, _)| own == server);
+        let first = self.touched.range((*server, None)..).next().filter(|(own, _)| own == server);
         first.is_some_and(|(_, own)| own.is_none() || within.is_none() || self.touched.contains(name))
     }
 }

@@ -1,5 +1,6 @@
 //! [`Outcome`]: the results of both sides of a race, and the state that they leave.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::super::state::{Source, State, gaps};
@@ -171,7 +172,7 @@ fn may_be_random(word: &str) -> bool {
 }
 
 fn inventions(traffic: &[Exchange]) -> VecSet<String> {
-    let (mut seen, mut invented) = (VecSet::new(), VecSet::new());
+    let (mut seen, mut invented) = (BTreeSet::new(), vec![]);
     for exchange in traffic {
         for (messages, is_of_service) in
             [(&exchange.request[..], exchange.bytes.is_empty()), (exchange.reply_parts(), false)]
@@ -182,5 +183,5 @@ fn inventions(traffic: &[Exchange]) -> VecSet<String> {
             );
         }
     }
-    invented
+    invented.into()
 }
