@@ -3,6 +3,8 @@
 #[path = "../common/child.rs"]
 mod child;
 mod how;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod lines;
 mod margin;
 mod near;
 mod replicas;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::report::RunView;
 use tumult_base::Seed;
-use tumult_kernel::trace::{Kind, Recording};
+use tumult_kernel::trace::Recording;
 use tumult_runtime::disk::File;
 use tumult_runtime::net::{Latency, UdpSocket};
 use tumult_runtime::runtime::Failure;
@@ -136,9 +136,6 @@ fn lost_update_is_explained_by_its_reads_and_writes() {
     }
     let lines = how(sim, &LOST_UPDATE);
     assert_lost_update_is_explained(&lines);
-    if tumult_interpose::ANSWERED {
-        assert!(lines.iter().filter(|l| l.contains("report/tests/how.rs:")).count() >= 6, "source locations are shown");
-    }
 }
 
 #[test]
@@ -291,25 +288,4 @@ fn lost_update_of_unmodified_programs_is_explained() {
     }
     let lines = how(sim, &LOST_UPDATE);
     assert_lost_update_is_explained(&lines);
-    assert!(lines.iter().filter(|l| l.contains("report/tests/how.rs:")).count() >= 6, "source locations are shown");
-}
-
-#[test]
-fn only_both_ends_of_a_long_output_have_source_lines() {
-    if !tumult_scenario::linux::IS_AVAILABLE {
-        return;
-    }
-    let located = |lines: u64| {
-        let search = SearchOptions { lines: SourceLines::OfEvents, output_lines: lines, ..SearchOptions::default() };
-        let mut sim = Sim::with_config(SimConfig { record: true, search, ..SimConfig::default() });
-        let text = "line\n".repeat(lines as usize);
-        let main = move || std::fs::write("/dev/stdout", &text).unwrap();
-        sim.client("talker", tumult_scenario::process::program(main).shares_statics());
-        sim.run();
-        let recording = sim.recording().unwrap();
-        let output = recording.iter().enumerate().filter(|(_, event)| event.kind == Kind::Output);
-        output.map(|(index, _)| recording.site(index).is_some()).collect::<Vec<_>>()
-    };
-    assert_eq!(located(2000), [true; 2000]);
-    assert_eq!(located(3000), [[true; 1000], [false; 1000], [true; 1000]].concat());
 }
