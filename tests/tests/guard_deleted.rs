@@ -35,6 +35,9 @@ fn files() -> Vec<PathBuf> {
 /// Copies the source tree to `tree`. Unchanged files are not written again, because cargo compares modification times.
 fn copy(tree: &Path) {
     let files = files();
+    // This comes first, because a former file may have the name of a new folder.
+    fs::create_dir_all(tree).expect("the target folder can be written");
+    remove_others(tree, tree, &files.iter().cloned().collect());
     for file in &files {
         let content = fs::read(built::checkout().join(file)).expect("just listed");
         let to = tree.join(file);
@@ -44,7 +47,6 @@ fn copy(tree: &Path) {
         fs::create_dir_all(to.parent().expect("it is in the tree")).expect("the target folder can be written");
         fs::write(to, content).expect("the target folder can be written");
     }
-    remove_others(tree, tree, &files.into_iter().collect());
 }
 
 fn remove_others(tree: &Path, folder: &Path, files: &std::collections::BTreeSet<PathBuf>) {
