@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_sim::fault::{Budget, FaultKind, Profile, load_factor};
-use tumult_sim::net::TcpConfig;
+use tumult_sim::net::{TcpConfig, TcpListener, TcpStream};
 use tumult_sim::search::{Found, Search};
 use tumult_sim::time::{now, sleep, timeout};
 use tumult_sim::{Fault, Sim, disk, task};
@@ -196,4 +196,35 @@ fn surge_changes_the_load_of_one_client_while_it_lasts() {
     sim.fault(Fault::surge(clients[0], 7).lasting(2 * SECOND));
     let report = sim.run();
     assert_eq!(clients.map(|client| *report.output::<[u32; 2]>(client).unwrap()), [[7, 1], [1, 1]]);
+}
+
+#[test]
+fn power_loss_without_files_is_blamed_on_the_half_open_connection() {
+    let found = Search::new("tunnel").seeds(2).auto().run(|sim: &mut Sim| {
+        sim.process("relay", async || -> std::io::Result<()> {
+            let listener = TcpListener::bind("0.0.0.0:1").await?;
+            loop {
+                let (mut stream, _) = listener.accept().await?;
+                task::spawn(async move {
+                    stream.read(&mut [0]).await?;
+                    stream.write_all(b"w").await?;
+                    sleep(SECOND).await;
+                    stream.write_all(b"d").await
+                });
+            }
+        });
+        // It reconnects after an error, but waits without a timeout.
+        sim.client("agent", async || {
+            let attempt = async || {
+                let mut stream = TcpStream::connect("relay:1").await?;
+                stream.write_all(b"h").await?;
+                stream.read_exact(&mut [0; 2]).await
+            };
+            while attempt().await.is_err() {
+                sleep(SECOND).await;
+            }
+        });
+        sim.run();
+    });
+    assert_finds(&found, &["relay loses power", "missing recovery: no file has changed"]);
 }

@@ -131,8 +131,13 @@ impl RunView<'_> {
             Some(_) => format!("a sync of {} before it gets its new name", file.path),
             None => format!("a sync of {}", file.path),
         };
+        let has_sent = promises.iter().any(|event| self.recording.get(*event).is_some_and(|r| r.kind == Kind::Send));
         let advice = match lost.first() {
-            None => "atomicity: nothing is lost, so a kill at this point has the same effect".to_owned(),
+            None if last_change.is_none() && has_sent => {
+                "recovery: no file has changed, but the memory is lost and the peers' connections are half-open"
+                    .to_owned()
+            }
+            None => "atomicity: nothing is lost, so a kill at this point leaves the same files".to_owned(),
             Some(_) if later.is_empty() && lost.len() == 1 => "atomicity: this one operation is torn".to_owned(),
             Some(first) => sync(first),
         };
