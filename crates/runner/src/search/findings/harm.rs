@@ -1,6 +1,7 @@
 //! [`Harm`]: the consequence of a finding, which decides its rank, its guard and its suggested name.
 
 use super::Finding;
+use crate::search::former_names::DUPLICATED;
 
 /// The kinds of consequences, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,7 +38,7 @@ impl Harm {
             "LOST" => Self::LostJob,
             "LOST_UPDATE" => Self::LostUpdate,
             "WRONG_EFFECT" => Self::WrongData,
-            "DUPLICATED" => Self::Repetition,
+            DUPLICATED => Self::Repetition,
             "PARTIAL_EFFECT" => Self::PartialWrite,
             "STALE_CACHE" | "NEW_ERROR" | "LATE" | "TEST" => Self::Disruption,
             _ => Self::Other,
