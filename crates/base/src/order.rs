@@ -9,16 +9,28 @@ use std::cmp::Ordering;
 pub trait OrderBy<T> {
     /// Sorts the items by their keys. Items with equal keys keep their order.
     fn order_by<K: Ord>(&mut self, key: impl FnMut(&T) -> K);
+
+    /// Sorts the items.
+    fn order(&mut self)
+    where
+        T: Ord;
 }
 
 impl<T> OrderBy<T> for [T] {
     fn order_by<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
         sort_with(self, &mut |a, b| key(a).cmp(&key(b)));
     }
+
+    fn order(&mut self)
+    where
+        T: Ord,
+    {
+        sort_with(self, &mut T::cmp);
+    }
 }
 
 /// Sorts `items` by `compare`. Equal items keep their order.
-pub(crate) fn sort_with<T>(items: &mut [T], compare: &mut dyn FnMut(&T, &T) -> Ordering) {
+fn sort_with<T>(items: &mut [T], compare: &mut dyn FnMut(&T, &T) -> Ordering) {
     for (a, b) in sorting_swaps(items.len(), &mut |a, b| compare(&items[a], &items[b])) {
         items.swap(a, b);
     }
@@ -55,6 +67,9 @@ mod tests {
             let (mut ordered, mut sorted) = (items.clone(), items);
             ordered.order_by(|(key, _)| *key);
             sorted.sort_by_key(|(key, _)| *key);
+            prop_assert_eq!(&ordered, &sorted);
+            ordered.order();
+            sorted.sort_unstable();
             prop_assert_eq!(ordered, sorted);
         }
     }

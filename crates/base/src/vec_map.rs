@@ -3,12 +3,15 @@
 use std::borrow::Borrow;
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// A map that is stored as a list, sorted by key.
 ///
 /// Each `BTreeMap` with other types takes the compiler 0.2 s, and this map less than a tenth of that. Inserting or removing
 /// a key moves all later entries: with 100 random keys it is as fast as a `BTreeMap`, and with 10,000 four times slower.
 /// So use it for few keys, or for keys that come in ascending order.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Vec<(K, V)>", bound(deserialize = "K: Ord + Deserialize<'de>, V: Deserialize<'de>"))]
 pub struct VecMap<K, V>(Vec<(K, V)>);
 
 impl<K, V> VecMap<K, V> {
@@ -27,14 +30,34 @@ impl<K, V> VecMap<K, V> {
         self.0.is_empty()
     }
 
+    /// Returns the number of entries.
+    pub const fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns the keys with their values, in the order of the keys.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> + Clone {
+        self.0.iter().map(|(key, value)| (key, value))
+    }
+
+    /// Does the same for changes of the values.
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {
+        self.0.iter_mut().map(|(key, value)| (&*key, value))
+    }
+
+    /// Returns the keys in their order.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.0.iter().map(|(key, _)| key)
+    }
+
     /// Returns the values, in the order of their keys.
     pub fn values(&self) -> impl Iterator<Item = &V> {
         self.0.iter().map(|(_, value)| value)
     }
 
-    /// Converts the map into its entries, sorted by key.
-    pub fn into_entries(self) -> Vec<(K, V)> {
-        self.0
+    /// Does the same for changes.
+    pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+        self.0.iter_mut().map(|(_, value)| value)
     }
 
     /// Converts the map into its values, in the order of their keys.
@@ -42,9 +65,9 @@ impl<K, V> VecMap<K, V> {
         self.0.into_iter().map(|(_, value)| value)
     }
 
-    /// Removes the entries whose key `keep` rejects.
-    pub fn retain(&mut self, keep: impl Fn(&K) -> bool) {
-        self.0.retain(|(key, _)| keep(key));
+    /// Removes the entries that `keep` rejects.
+    pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
+        self.0.retain_mut(|(key, value)| keep(key, value));
     }
 }
 
@@ -131,6 +154,28 @@ impl<K, V> Default for VecMap<K, V> {
     }
 }
 
+impl<K: Ord, V> Extend<(K, V)> for VecMap<K, V> {
+    fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, entries: I) {
+        for (key, value) in entries {
+            self.insert(key, value);
+        }
+    }
+}
+
+impl<K: Ord, V> FromIterator<(K, V)> for VecMap<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
+        let mut map = Self::new();
+        map.extend(entries);
+        map
+    }
+}
+
+impl<K: Ord, V> From<Vec<(K, V)>> for VecMap<K, V> {
+    fn from(entries: Vec<(K, V)>) -> Self {
+        Self::from_iter(entries)
+    }
+}
+
 impl<K, V> IntoIterator for VecMap<K, V> {
     type Item = (K, V);
     type IntoIter = std::vec::IntoIter<(K, V)>;
@@ -177,17 +222,24 @@ mod tests {
                     2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
                     3 => prop_assert_eq!(map.get_or_default(key), model.entry(key).or_default()),
                     _ => {
-                        map.retain(|other| *other != key);
+                        map.retain(|other, _| *other != key);
                         model.retain(|other, _| *other != key);
                     }
                 }
                 prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
                 prop_assert_eq!((map.is_empty(), map.get_mut(&key)), (model.is_empty(), model.get_mut(&key)));
-                prop_assert!(map.values().eq(model.values()));
+                prop_assert!(map.values().eq(model.values()) && map.values_mut().eq(model.values_mut()));
+                prop_assert!(map.keys().eq(model.keys()));
+                prop_assert!(map.len() == model.len() && map.iter().eq(&model) && map.iter_mut().eq(&mut model));
                 prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
             }
             prop_assert!(map.clone().into_values().eq(model.values().copied()));
-            prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
+            prop_assert!(map.into_iter().eq(model));
+        }
+
+        #[test]
+        fn last_of_the_collected_values_of_a_key_stays(entries: Vec<(u8, u8)>) {
+            prop_assert!(VecMap::from(entries.clone()).into_iter().eq(BTreeMap::from_iter(entries)));
         }
     }
 }

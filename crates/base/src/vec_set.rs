@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::order::sort_with;
+use crate::OrderBy;
 
 /// A set that is stored as a sorted list. [`VecMap`](crate::VecMap) says when that is better than a `BTreeSet`.
 ///
@@ -97,7 +97,7 @@ impl<T> Default for VecSet<T> {
 
 impl<T: Ord> From<Vec<T>> for VecSet<T> {
     fn from(mut values: Vec<T>) -> Self {
-        sort_with(&mut values, &mut T::cmp);
+        values.order();
         values.dedup();
         Self(values)
     }

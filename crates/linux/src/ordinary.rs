@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tumult_base::{Error, Key, Kind, ProcessId, Seed, Time, Variation, scale_draw};
+use tumult_base::{Error, Key, Kind, OrderBy, ProcessId, Seed, Time, Variation, scale_draw};
 use tumult_interpose::outside;
 use tumult_kernel::disk::{Imported, ImportedKind, Of, Source};
 use tumult_runtime::runtime::executables::{DOCKER_PORT, PathUse};
@@ -147,7 +147,7 @@ impl Source for Ordinary {
     fn names(&self, path: &str) -> Vec<String> {
         let entries = std::fs::read_dir(names::to_real(path)).into_iter().flatten().flatten();
         let mut names: Vec<_> = entries.map(|entry| names::from_real(entry.file_name())).collect();
-        names.sort_unstable();
+        names.order();
         names
     }
 

@@ -1,9 +1,8 @@
 //! Describes the TCP segments of a recording by the messages in them, if a decoder knows their protocol.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
-use tumult_base::shortened;
+use tumult_base::{VecMap, shortened};
 use tumult_kernel::trace::{Kind, Recording, RecordingInternals as _, Transport};
 use tumult_scenario::requests::{DECODERS, Decoder, Messages};
 
@@ -44,11 +43,11 @@ pub(crate) fn describe_segments(recording: &mut Recording) {
 }
 
 /// Returns the connections with data, by their numbers.
-pub(crate) fn connections(recording: &Recording) -> BTreeMap<u64, Connection> {
-    let mut all = BTreeMap::<u64, Connection>::new();
+pub(crate) fn connections(recording: &Recording) -> VecMap<u64, Connection> {
+    let mut all = VecMap::<u64, Connection>::new();
     for (event, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Send && !r.bytes.is_empty()) {
         let Some(Transport::Tcp(tcp)) = recording.header(event).map(|header| header.transport) else { continue };
-        let (connection, side) = (all.entry(tcp.connection).or_default(), usize::from(!tcp.is_from_client));
+        let (connection, side) = (all.get_or_default(tcp.connection), usize::from(!tcp.is_from_client));
         let (stream, start) = (&mut connection.streams[side], tcp.seq as usize);
         // A retransmission repeats bytes.
         stream.extend(stream.len().checked_sub(start).and_then(|known| r.bytes.get(known..)).unwrap_or_default());

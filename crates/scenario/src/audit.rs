@@ -1,13 +1,12 @@
 //! The facts by which `search = "auto"` chooses its faults, and judges a run that declares no checks.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::fault::FaultKind;
-use tumult_base::{Time, VecSet};
+use tumult_base::{Time, VecMap, VecSet};
 
 /// The methods of HTTP that only ask for data.
 pub const SAFE_METHODS: [&str; 6] = ["GET", "HEAD", "OPTIONS", "PROPFIND", "QUERY", "REPORT"];
@@ -90,7 +89,7 @@ pub struct Observations {
     /// The end of the last fault.
     pub calm_since: Time,
     /// The servers that do not run at the end, each with the reason.
-    pub down: BTreeMap<u32, String>,
+    pub down: VecMap<u32, String>,
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
 }
@@ -146,7 +145,7 @@ pub struct Retry {
 }
 
 /// Replies, by the index of their step.
-pub type Readings = BTreeMap<usize, Reading>;
+pub type Readings = VecMap<usize, Reading>;
 
 /// The reply to a step.
 #[derive(Clone, Debug, Serialize, Deserialize)]

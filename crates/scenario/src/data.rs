@@ -1,7 +1,6 @@
 //! The contents of a server, which searches compare between runs.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -9,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::process::{ProcessFunction as _, program};
 use crate::sim::{Process, Sim};
+use tumult_base::VecMap;
 use tumult_runtime::runtime::Factory;
 
 /// The committed contents of a server.
@@ -71,13 +71,13 @@ impl FromIterator<Row> for Data {
 }
 
 /// The data of each server by its number, or the reason for which it is unknown.
-pub type Dumps = BTreeMap<u32, Result<Data, String>>;
+pub type Dumps = VecMap<u32, Result<Data, String>>;
 
 type Reader = Arc<dyn Fn(Scope) -> Result<Data, String> + Send + Sync>;
 
 /// The functions that read the servers of a run.
 #[derive(Clone, Default)]
-pub(crate) struct Readers(BTreeMap<u32, Reader>);
+pub(crate) struct Readers(VecMap<u32, Reader>);
 
 impl Readers {
     /// The name of the process that calls them.
@@ -95,7 +95,7 @@ impl Readers {
     ) -> Option<(Factory, Rc<RefCell<Option<Dumps>>>)> {
         let mut readers = self.0.clone();
         readers.retain(|server, _| chosen(*server));
-        readers.first_key_value()?;
+        readers.entries().first()?;
         let result = Rc::new(RefCell::new(None));
         let shared = Rc::clone(&result);
         let read = move || readers.iter().map(|(server, read)| (*server, read(scope))).collect::<Dumps>();

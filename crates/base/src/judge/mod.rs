@@ -18,6 +18,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::OrderBy;
 pub use allowance::Allowance;
 pub use event::Event;
 use ledger::Entry;
@@ -96,7 +97,7 @@ pub fn judge(ledger: &Ledger, extent: Extent, is_strict: bool) -> Judgement {
     if let Some(failure) = run.and_then(|run| problem_of(run, runs, extent)) {
         problems = vec![failure];
     }
-    problems.sort_by_key(|problem| problem.severity);
+    problems.order_by(|problem| problem.severity);
     let passes = problems.iter().all(|problem| problem.severity == Severity::Warning && !is_strict);
     Judgement { passes, problems, covered: covered::describe(ledger, &allowed) }
 }

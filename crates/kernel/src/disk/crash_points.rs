@@ -85,7 +85,7 @@ impl Survey {
 
     pub(super) fn end(&mut self, now: Time) {
         self.processes = 0;
-        for (process, (at, pending)) in std::mem::take(&mut self.last).into_entries() {
+        for (process, (at, pending)) in std::mem::take(&mut self.last) {
             if at < now {
                 self.add_last(process, at, pending);
             }

@@ -19,7 +19,9 @@ use std::fmt;
 use std::ops::{Deref, DerefMut, Range};
 
 use tumult_base::collections::HashSet;
-use tumult_base::{Counter, DiskChange, Latent, Probability, Time, VecMap, Zone, ZoneInternals as _, scale_draw};
+use tumult_base::{
+    Counter, DiskChange, Latent, OrderBy, Probability, Time, VecMap, Zone, ZoneInternals as _, scale_draw,
+};
 
 use super::content::SECTOR;
 use super::error::Cause;
@@ -131,7 +133,7 @@ impl LatentLayer {
             let sectors = self.damaged.range((ino, 0)..=(ino, u64::MAX)).map(|(_, sector)| sector * SECTOR);
             found.extend(sectors.filter(|at| *at < len).map(|offset| Damage { path: path.clone(), offset }));
         }
-        found.sort_unstable();
+        found.order();
         found
     }
 

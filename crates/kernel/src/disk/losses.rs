@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::content::Content;
 use super::memory::Memory;
 use super::nodes::Kind;
-use tumult_base::VecMap;
+use tumult_base::{OrderBy, VecMap};
 
 /// Number of files that a report names.
 const NAMED_FILES_MAX: usize = 3;
@@ -42,7 +42,7 @@ impl Files {
         // A server changes many files, and the last changes are the most likely to have been acknowledged too early.
         let mut files: Vec<_> = self.0.entries().iter().collect();
         if files.iter().filter(|(_, file)| file.content.is_dirty()).count() > NAMED_FILES_MAX {
-            files.sort_by_key(|(_, file)| std::cmp::Reverse(file.content.modified()));
+            files.order_by(|(_, file)| std::cmp::Reverse(file.content.modified()));
         }
         for (path, before) in files {
             let former_name = back.iter().position(|(_, file)| file.ino == before.ino);

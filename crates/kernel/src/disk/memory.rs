@@ -5,10 +5,9 @@
 //! POSIX guarantees no more than this, and the simulation exists to find programs that rely on more. Names are
 //! implemented in `tree.rs`, and the further guarantees of ext4 in `ext4/`.
 
-use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
-use tumult_base::{Bytes, Counter, Time};
+use tumult_base::{Bytes, Counter, Time, VecMap};
 
 use super::config::DiskConfig;
 use super::content::Content;
@@ -65,7 +64,7 @@ pub(crate) struct Memory {
     /// The directories in memory, and the last inode that they keep.
     pub(super) volatile: Option<(&'static [&'static str], u64)>,
     /// For each imported file with hard links: its node, and the number of its names that are not imported yet.
-    pub(super) awaited_links: BTreeMap<u32, (NodeId, u32)>,
+    pub(super) awaited_links: VecMap<u32, (NodeId, u32)>,
 }
 
 impl Memory {
@@ -89,7 +88,7 @@ impl Memory {
             written_back_before: Time::ZERO,
             has_dropped_history: false,
             volatile: None,
-            awaited_links: BTreeMap::new(),
+            awaited_links: VecMap::new(),
         };
         let root = disk.add(Kind::Dir(Dir::default()), key, Time::ZERO);
         disk.nodes[root.0 as usize].as_mut().expect("just added").links = 1;

@@ -12,6 +12,7 @@ use super::memory::Memory;
 use super::nodes::{Kind, NodeId};
 use super::survivors::Fates;
 use super::{Disk, DiskModel, Lost};
+use tumult_base::OrderBy;
 
 /// The pending parts of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -214,7 +215,7 @@ impl Memory {
 /// Returns a function that says for one part after the other whether it is kept.
 pub(super) fn chosen(lost: &[RangeInclusive<u32>]) -> impl FnMut() -> bool {
     let (mut part, mut ahead) = (0, lost.to_vec());
-    ahead.sort_by_key(|range| std::cmp::Reverse(*range.start()));
+    ahead.order_by(|range| std::cmp::Reverse(*range.start()));
     move || {
         part += 1;
         while ahead.pop_if(|range| *range.end() < part).is_some() {}

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
-use tumult_base::{Bytes, Time};
+use tumult_base::{Bytes, OrderBy, Time};
 
 use super::content::Content;
 use super::error::Cause;
@@ -137,7 +137,7 @@ impl Memory {
         let is_below = |path: &str, point: &str| path.strip_prefix(point).is_some_and(|rest| rest.starts_with('/'));
         points.retain(|(point, _)| all.iter().any(|(path, _)| is_below(path, point)));
         all.append(&mut points);
-        all.sort_unstable();
+        all.order();
         let attributes =
             all.iter().map(|(path, id)| (path.as_str().into(), self.at(*id).owner, self.at(*id).extended.clone()));
         let attributes = attributes.filter(|(_, owner, extended)| owner.is_some() || !extended.is_empty()).collect();

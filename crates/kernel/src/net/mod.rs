@@ -62,7 +62,7 @@ use crate::trace::Kind;
 use impairments::Impairments;
 pub(crate) use prefetch::Endpoint;
 use tcp::Tcp;
-use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId};
+use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId, VecMap};
 
 /// The network of a run.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ pub struct Net {
     /// The declared DNS names.
     pub directory: Directory,
     /// The TCP ports of each loopback that lead to a port of a server, unless the machine listens there itself.
-    pub published: std::collections::BTreeMap<u16, (ProcessId, u16)>,
+    pub published: VecMap<u16, (ProcessId, u16)>,
     impairments: Impairments,
     /// Set if the work of unmodified programs overlaps in this run.
     pub overlap: Option<Overlap>,
@@ -107,7 +107,7 @@ impl Net {
             tcp: Tcp::default(),
             pipes: Pipes::default(),
             directory: Directory::new(key),
-            published: std::collections::BTreeMap::new(),
+            published: VecMap::new(),
             impairments: Impairments::default(),
             overlap: None,
             loopback_queue: std::collections::VecDeque::new(),

@@ -7,7 +7,7 @@ use crate::task::{NO_TASKS, TaskId, Waiter};
 use crate::time::Clock;
 use crate::trace::NO_EVENT;
 use tumult_base::collections::HashMap;
-use tumult_base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch};
+use tumult_base::{Incarnation, Key, OrderBy, ProcessId, Site, Stream, Time, prefetch};
 
 /// Describes how a process incarnation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -281,7 +281,7 @@ impl Processes {
         let now =
             alive.map(|(id, p)| IncarnationSpan { process: id, incarnation: p.incarnation, from: p.since, end: None });
         let mut all: Vec<IncarnationSpan> = self.past.iter().copied().chain(now).collect();
-        all.sort_by_key(|span| (span.process, span.incarnation));
+        all.order_by(|span| (span.process, span.incarnation));
         all
     }
 

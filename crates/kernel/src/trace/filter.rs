@@ -6,7 +6,7 @@ use std::str::FromStr;
 use tracing::Level;
 use tracing::level_filters::LevelFilter;
 
-use tumult_base::{Error, Kind};
+use tumult_base::{Error, Kind, OrderBy};
 
 /// Selects the `tracing` events to keep, such as `info,my_crate=debug,h2=off`.
 ///
@@ -101,7 +101,7 @@ impl LogFilterInternals for LogFilter {
         if directives.is_empty() {
             return Err("it is empty; expected a level, such as info, or info,my_crate=debug".into());
         }
-        directives.sort_by_key(|(target, _)| std::cmp::Reverse(target.len()));
+        directives.order_by(|(target, _)| std::cmp::Reverse(target.len()));
         Ok(Self { directives })
     }
 }

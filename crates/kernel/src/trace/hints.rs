@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::Recording;
-use tumult_base::{ProcessId, Time};
+use tumult_base::{OrderBy, ProcessId, Time};
 
 /// Maximum number of different hints. Another one replaces the hint that occurred longest ago.
 const HINTS_MAX: usize = 64;
@@ -105,7 +105,7 @@ impl Hints {
     /// are those of the processes, and `places` the lines of user code, by their numbers.
     pub fn describe(&self, names: &[String], places: &[String]) -> Vec<String> {
         let mut entries: Vec<&Entry> = self.0.iter().rev().collect();
-        entries.sort_by_key(|entry| std::cmp::Reverse(entry.at));
+        entries.order_by(|entry| std::cmp::Reverse(entry.at));
         entries.into_iter().map(|entry| entry.describe(names, places)).collect()
     }
 }

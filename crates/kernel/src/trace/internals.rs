@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::{Header, Hint, Kind, Log, NO_EVENT, Place, Record, Recording, TraceHash};
-use tumult_base::Time;
+use tumult_base::{OrderBy, Time};
 
 /// The parts of [`Recording`] that only tumult's own crates use.
 #[doc(hidden)]
@@ -91,7 +91,7 @@ impl RecordingInternals for Recording {
 
     fn add_explanations(&mut self, texts: Vec<(u32, String)>) {
         self.explained.extend(texts);
-        self.explained.sort_by_key(|(event, _)| *event);
+        self.explained.order_by(|(event, _)| *event);
         self.explained.dedup_by_key(|(event, _)| *event);
     }
 

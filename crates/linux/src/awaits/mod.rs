@@ -16,7 +16,7 @@ use super::process::Process;
 use super::programs::Programs;
 use super::thread::{Thread, simulated};
 use header::Header;
-use tumult_base::{ProcessId, Time};
+use tumult_base::{OrderBy, ProcessId, Time, VecMap};
 use tumult_interpose::{self as interpose, Assumption, WakerCall, WakerFunction, WakerKind};
 use tumult_runtime::runtime::{self, Locator, STUCK_TASK, StackFrame, ThreadRow};
 
@@ -119,7 +119,7 @@ impl Awaits {
         let locator = Locator::new();
         let memory = interpose::outside(|| File::open("/proc/self/mem").ok());
         let mut tasks: Vec<_> = self.tasks.iter().filter(|((_, at), task)| task.waits(*at, memory.as_ref())).collect();
-        tasks.sort_by_key(|(_, task)| (task.loss.is_none(), task.number));
+        tasks.order_by(|(_, task)| (task.loss.is_none(), task.number));
         let (mut places, mut drops) = (BTreeMap::new(), BTreeMap::new());
         let mut rows = vec![];
         for ((process, _), task) in tasks {
@@ -187,10 +187,10 @@ fn describe_drop(locator: &Locator, stack: &Backtrace) -> Vec<String> {
 /// waker, which waits at the same lines as the task.
 fn without_inner_wakers(rows: Vec<(ProcessId, WakerKind, ThreadRow)>) -> Vec<(ProcessId, ThreadRow)> {
     let is_of_tokio = |kind| !matches!(kind, WakerKind::Other(_));
-    let mut outer = BTreeMap::new();
+    let mut outer = VecMap::new();
     // A combinator stores the waker of its task before it polls its futures.
     for (process, kind, row) in rows.iter().filter(|(_, kind, _)| is_of_tokio(*kind)).chain(&rows) {
-        outer.entry((*process, row.backtrace.clone())).or_insert(*kind);
+        outer.get_or_insert((*process, row.backtrace.clone()), *kind);
     }
     rows.into_iter()
         .filter(|(process, kind, row)| is_of_tokio(*kind) || outer[&(*process, row.backtrace.clone())] == *kind)

@@ -7,6 +7,7 @@ use crate::credentials::{CAPABILITIES, Capability, Ids, KEEP_CAPABILITIES, KEPT}
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
+use tumult_base::OrderBy;
 
 // The values of the parameter `OF`, which selects the IDs.
 pub(super) const USER: bool = true;
@@ -111,7 +112,7 @@ pub(super) fn setgroups(me: &Thread, count: u32, from: Ptr<u32>) -> Result<(), E
         return Err(Errno(libc::EINVAL));
     }
     credentials.groups = from.read_slice(me, count as usize)?.into_owned();
-    credentials.groups.sort_unstable();
+    credentials.groups.order();
     Ok(())
 }
 

@@ -1,7 +1,6 @@
 //! System V semaphores.
 
 use std::cell::{Cell, RefMut};
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::rc::Rc;
@@ -15,6 +14,7 @@ use crate::errno::Errno;
 use crate::memory::{Ptr, zeroed};
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
+use tumult_base::VecMap;
 
 // The default limits of Linux: of a value, of the semaphores in a set, and of the operations of a call.
 const VALUE_MAX: c_int = 32_767;
@@ -26,7 +26,7 @@ struct Semaphore {
     value: c_int,
     last_user: pid_t,
     /// The number that is added when a process ends.
-    undo: BTreeMap<pid_t, c_int>,
+    undo: VecMap<pid_t, c_int>,
 }
 
 /// A call of `semop`.
@@ -50,7 +50,7 @@ struct Set {
 /// The sets of a machine, by their IDs.
 #[derive(Default)]
 pub(crate) struct Semaphores {
-    sets: BTreeMap<c_int, Set>,
+    sets: VecMap<c_int, Set>,
     last_id: c_int,
 }
 
@@ -72,11 +72,11 @@ impl Semaphores {
 impl Call {
     /// Performs all operations, or none.
     fn perform(&self, all: &mut [Semaphore]) -> State {
-        let mut changed = BTreeMap::new();
+        let mut changed = VecMap::new();
         for operation in &self.operations {
             let (index, change) = (usize::from(operation.sem_num), c_int::from(operation.sem_op));
             let has = |flag: c_int| c_int::from(operation.sem_flg) & flag != 0;
-            let it = changed.entry(index).or_insert_with(|| all[index].clone());
+            let it = changed.get_or_insert(index, all[index].clone());
             (it.value, it.last_user) = (it.value + change, self.process);
             if it.value > VALUE_MAX {
                 return Break(Err(Errno(libc::ERANGE)));
@@ -85,7 +85,7 @@ impl Call {
                 return if has(libc::IPC_NOWAIT) { Break(Err(Errno(libc::EAGAIN))) } else { Continue(*operation) };
             }
             if has(libc::SEM_UNDO) {
-                *it.undo.entry(self.process).or_default() -= change;
+                *it.undo.get_or_default(self.process) -= change;
             }
         }
         for (index, semaphore) in changed {
@@ -113,7 +113,7 @@ impl Set {
             return Err(Errno(libc::ERANGE));
         }
         for (it, value) in self.all[first..].iter_mut().zip(values) {
-            *it = Semaphore { value: (*value).into(), last_user: me.process.pid(), undo: BTreeMap::new() };
+            *it = Semaphore { value: (*value).into(), last_user: me.process.pid(), undo: VecMap::new() };
         }
         self.status.sem_ctime = seconds(me);
         self.complete_calls();
@@ -128,7 +128,8 @@ fn seconds(me: &Thread) -> i64 {
 /// Finds or creates a set.
 pub(super) fn semget(me: &Thread, key: key_t, len: u32, flags: c_int) -> Result<c_int, Errno> {
     let (semaphores, has) = (&mut *me.machine().semaphores.borrow_mut(), |flag| flags & flag == flag);
-    match semaphores.sets.iter().find(|(_, set)| set.status.sem_perm.__key == key && key != libc::IPC_PRIVATE) {
+    let found = semaphores.sets.iter().find(|(_, set)| set.status.sem_perm.__key == key && key != libc::IPC_PRIVATE);
+    match found {
         Some(_) if has(libc::IPC_CREAT | libc::IPC_EXCL) => Err(Errno(libc::EEXIST)),
         Some((id, set)) if len as usize <= set.all.len() => Ok(*id),
         None if key != libc::IPC_PRIVATE && !has(libc::IPC_CREAT) => Err(Errno(libc::ENOENT)),

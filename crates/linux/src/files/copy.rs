@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use tumult_base::{Error, Kind, ProcessId, Time};
+use tumult_base::{Error, Kind, OrderBy, ProcessId, Time};
 use tumult_kernel::disk::{Disk, Of, OpenOptions, Source};
 use tumult_kernel::world::World;
 
@@ -53,7 +53,7 @@ fn copy(disk: &mut Disk, image: Option<&dyn Source>, now: Time, path: &str, real
         let entries = real.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
         let mut names: Vec<_> = entries.map_err(|error| unreadable(&error))?;
         // The order decides the numbers of the files.
-        names.sort_unstable();
+        names.order();
         for name in names {
             copy(
                 disk,

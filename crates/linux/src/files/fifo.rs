@@ -1,7 +1,6 @@
 //! Named pipes. The disk stores only their names; the bytes are in a pipe that exists while a descriptor is open.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use super::{Flags, OpenFile};
@@ -10,12 +9,13 @@ use crate::object::Object as _;
 use crate::objects::pipe::End;
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
+use tumult_base::VecMap;
 use tumult_kernel::net::{PipeEnd, PipeId};
 use tumult_runtime::runtime;
 
 /// The open named pipes of one incarnation, by inode number.
 #[derive(Debug, Default)]
-pub(crate) struct Fifos(RefCell<BTreeMap<u64, Weak<Fifo>>>);
+pub(crate) struct Fifos(RefCell<VecMap<u64, Weak<Fifo>>>);
 
 #[derive(Debug)]
 struct Fifo {

@@ -17,6 +17,7 @@ use crate::errno::Errno;
 use crate::memory::zeroed;
 use crate::object::{Object, WaitMode};
 use crate::thread::{Thread, me};
+use tumult_base::OrderBy;
 use tumult_interpose::{for_each_mapping, is_in_image};
 
 /// Real directories and files: certificates and time zones, which are data that programs need and which are mostly the
@@ -216,7 +217,7 @@ impl RealDirectory {
             });
             entries.push((names::from_real(entry.file_name()), kind));
         }
-        entries.sort_unstable();
+        entries.order();
         Ok(Self { path: path.into(), entries, position: Position::default() })
     }
 

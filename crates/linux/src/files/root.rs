@@ -6,11 +6,10 @@
 //! Must never: show another file of the real machine, or a real path.
 
 use std::cell::{OnceCell, RefCell};
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::rc::Rc;
 
-use tumult_base::{ProcessId, Time};
+use tumult_base::{ProcessId, Time, VecMap};
 use tumult_kernel::disk::{Attribute, Disk, Fd, Of, RootSource};
 use tumult_runtime::runtime::{self, Cause, Run};
 
@@ -24,7 +23,7 @@ use crate::thread::Thread;
 pub(crate) struct ContainerFiles {
     pub(super) source: Rc<dyn RootSource>,
     /// For each real file that was opened, its path in the image.
-    opened: RefCell<BTreeMap<String, String>>,
+    opened: RefCell<VecMap<String, String>>,
     /// The files that the test has put into temporary directories. They stay, as if each start created them.
     declared: OnceCell<Vec<String>>,
 }

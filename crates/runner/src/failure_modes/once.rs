@@ -1,6 +1,6 @@
 //! Single runs outside of tests: [`once`] of the scenario of a failure mode, [`journal`] of an experiment.
 
-use tumult_base::Seed;
+use tumult_base::{OrderBy, Seed};
 use tumult_journal::Journal;
 use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::sim::{Sim, SimInternals as _};
@@ -46,7 +46,7 @@ pub fn once(seed: u64, part: Part, scenario: impl FnOnce(&mut Experiment<'_>)) -
     let counts = |v: &&tumult_scenario::invariant::Violation| !matches!(part, Part::Recover { .. }) || x.is_new(v);
     let found = x.violations();
     let mut violated: Vec<&'static str> = found.iter().filter(counts).map(|v| v.invariant.id).collect();
-    violated.sort_unstable();
+    violated.order();
     violated.dedup();
     Once { met: x.all_triggers_met(), violated }
 }

@@ -74,8 +74,8 @@ impl RunView<'_> {
             self.add_log_entries(n + 1, &mut spans, &mut events);
         }
         // Spans without an end last until the end of the run.
-        events.extend(spans.into_entries().into_iter().map(|(_, span)| with(span, "ts", us(end))));
-        for (process, spans) in open.into_entries() {
+        events.extend(spans.into_values().map(|span| with(span, "ts", us(end))));
+        for (process, spans) in open {
             events.extend(spans.iter().map(|name| entry("E", name, end, pid(process), STATE_TRACK)));
         }
         json!({ "traceEvents": events, "displayTimeUnit": "ns" }).to_string()

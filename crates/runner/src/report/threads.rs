@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use tumult_base::OrderBy;
 use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::steps::{Act, Step, ThreadId};
 
@@ -100,7 +101,7 @@ impl Threads {
         let all = self.visible();
         let shown = &all[all.len().saturating_sub(ROWS_MAX)..];
         let mut threads: Vec<ThreadId> = shown.iter().map(|step| step.thread).collect();
-        threads.sort_unstable();
+        threads.order();
         threads.dedup();
         let row = |step: &&Step| Row {
             lane: threads.partition_point(|thread| *thread < step.thread),

@@ -14,7 +14,7 @@ use crate::report::{Details, PageData, RunData, RunView, page};
 use crate::secrets::{masked, masked_json};
 use crate::sections::Report;
 use crate::text::visible;
-use tumult_base::{Error, Seed};
+use tumult_base::{Error, OrderBy, Seed};
 use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
 
@@ -101,7 +101,7 @@ fn remove_oldest(folder: &Path, newest: &Path) {
         (path != newest && !path.ends_with(Findings::PAGE)).then_some((written, path))
     });
     let mut pages: Vec<_> = pages.collect();
-    pages.sort_unstable();
+    pages.order();
     let surplus = (pages.len() + 1).saturating_sub(KEPT);
     for (_, page) in &pages[..surplus] {
         for file in [PAGE, SHIVIZ, PERFETTO] {

@@ -2,7 +2,6 @@
 //!
 //! `cargo test` runs both names in one process. nextest starts a process for each, so these share a locked file.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Seek as _, Write as _};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::environment::Environment;
 use super::{Status, Subject, artifacts, worker};
+use tumult_base::VecMap;
 
 /// One of the two names of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,9 +77,10 @@ fn attempt_of_nextest() -> Option<String> {
 
 impl Store {
     fn in_memory(subject: &Subject) -> Self {
-        static ALL: Mutex<BTreeMap<String, &Mutex<Option<Execution>>>> = Mutex::new(BTreeMap::new());
+        static ALL: Mutex<VecMap<String, &Mutex<Option<Execution>>>> = Mutex::new(VecMap::new());
         let mut all = ALL.lock().unwrap_or_else(PoisonError::into_inner);
-        let own = *all.entry(subject.id.clone()).or_insert_with(|| Box::leak(Box::default()));
+        let own = all.get(&subject.id).copied().unwrap_or_else(|| Box::leak(Box::default()));
+        all.insert(subject.id.clone(), own);
         drop(all);
         Self::Memory(own.lock().unwrap_or_else(PoisonError::into_inner))
     }

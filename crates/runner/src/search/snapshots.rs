@@ -10,7 +10,7 @@ use super::found::Found;
 use super::main_loop::worker_action;
 use super::padding::Padding;
 use super::worker::SearchPosition;
-use tumult_base::{Bytes, Key, Seed, Time, VecSet};
+use tumult_base::{Bytes, Key, OrderBy, Seed, Time, VecSet};
 use tumult_interpose::fork::{SLOTS, Slots};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::snapshots::{Position, Snapshot, Wanted};
@@ -144,7 +144,7 @@ pub fn continue_from_drawn_moments(
         let (ready, mut stream) = (whole.executables.ready_at, Key::root(seed).child("moments").stream());
         let span_ns = whole.ended_at.as_nanos() - ready.as_nanos();
         let mut times: Vec<Time> = (0..moments).map(|_| ready + Duration::from_nanos(stream.below(span_ns))).collect();
-        times.sort_unstable();
+        times.order();
         // Each run continues from the snapshot of the one before it.
         let mut has_snapshot = false;
         for at in times.into_iter().chain([Time::MAX]) {

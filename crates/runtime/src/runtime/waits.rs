@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::numbers::normalised;
 use super::{intern, is_own_client};
+use tumult_base::OrderBy;
 
 /// Maximum number of different waits in the list.
 const WAITS_MAX: usize = 40;
@@ -77,7 +78,7 @@ pub fn describe_waits(tasks: &[TaskRow]) -> Vec<String> {
 pub(super) fn write_table(f: &mut dyn fmt::Write, tasks: &[TaskRow], first: Option<&str>) -> fmt::Result {
     let mut ordered: Vec<(usize, &TaskRow)> = tasks.iter().enumerate().collect();
     let can_wake = |task: &TaskRow| task.thread.as_ref().is_none_or(|it| it.name != STUCK_TASK);
-    ordered.sort_by_key(|(n, task)| (can_wake(task), Some(&*task.process) != first, *n));
+    ordered.order_by(|(n, task)| (can_wake(task), Some(&*task.process) != first, *n));
     let (mut waits, mut omitted): (Vec<(&TaskRow, usize)>, usize) = (vec![], 0);
     for (_, task) in ordered {
         match waits.iter().position(|(known, _)| known.waits_like(task)) {

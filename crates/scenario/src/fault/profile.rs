@@ -123,7 +123,7 @@ impl Profile {
     /// ```
     pub fn only(mut self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         self.named_kinds.0 = kinds.into_iter().collect();
-        self.weights.retain(|kind| self.named_kinds.0.contains(kind));
+        self.weights.retain(|kind, _| self.named_kinds.0.contains(kind));
         self
     }
 
@@ -223,7 +223,7 @@ impl Profile {
                 weights.get_or_insert(kind, 1);
             }
         }
-        let mut kinds = weights.into_entries();
+        let mut kinds = Vec::from_iter(weights);
         kinds.retain(|(_, weight)| *weight > 0);
         if !self.swarm || kinds.is_empty() {
             return kinds;

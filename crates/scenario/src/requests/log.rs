@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Decoder, Pairing};
 use tumult_base::message::{Meaning, Message, Operation, Session};
-use tumult_base::{Time, VecSet, shortened};
+use tumult_base::{Time, VecMap, VecSet, shortened};
 use tumult_kernel::net::tcp::{StreamId, Write};
 
 /// The writes of a client form one request if they lie within this time, and no reply separates them.
@@ -195,7 +195,7 @@ impl Log {
             }
             connection.extend(latest, exchange, requests);
         }
-        let mut changed = BTreeMap::<usize, Vec<Message>>::new();
+        let mut changed = VecMap::<usize, Vec<Message>>::new();
         // In a pipeline, an incomplete message may answer an earlier request.
         let waits = |it: &Exchange| it.reply.is_none() && it.operations().next().is_some();
         let exchange = &self.exchanges[latest];
@@ -204,7 +204,7 @@ impl Log {
         }
         for message in replies {
             if let Some(index) = connection.pairing.request_of(&message) {
-                changed.entry(index).or_default().push(message);
+                changed.get_or_default(index).push(message);
             }
         }
         let indexes = changed.keys().copied().collect();

@@ -258,7 +258,7 @@ impl Sim {
         let in_quorum = |name: &String| budget.quorums().iter().any(|quorum| quorum.members().contains(name));
         let others = self.processes().into_iter().map(|p| (p, self.name(p)));
         core.extend(others.filter(|(_, name)| !in_quorum(name)));
-        core.sort_unstable();
+        core.order();
         core.dedup();
         Ok(core)
     }

@@ -8,14 +8,13 @@ mod probe;
 pub(super) mod remains;
 mod supervisor;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Process, Sim, redraws};
 use crate::process::Readiness;
 use conditions::Conditions;
 pub(super) use supervisor::Supervisor;
-use tumult_base::Time;
+use tumult_base::{Time, VecMap};
 use tumult_runtime::runtime::{Cause, executables::Loading};
 use tumult_runtime::task::{Stop, Until, run_until};
 
@@ -23,9 +22,9 @@ use tumult_runtime::task::{Stop, Until, run_until};
 #[derive(Default)]
 pub(super) struct Startup {
     /// The conditions of the processes that are not ready yet.
-    conditions: BTreeMap<Process, Conditions>,
+    conditions: VecMap<Process, Conditions>,
     /// The arguments of [`Sim::start_after`].
-    order: BTreeMap<Process, Vec<Process>>,
+    order: VecMap<Process, Vec<Process>>,
     /// The ordinary program, if the start-up ends with loading it.
     pub(super) loaded: Option<Process>,
     /// The plain test of an experiment, which starts with the triggers.
@@ -38,7 +37,7 @@ pub(super) struct Startup {
     pub(super) listeners: Vec<Process>,
     /// The container image of each process that has one.
     #[cfg(feature = "images")]
-    pub(super) images: BTreeMap<Process, std::sync::Arc<tumult_images::Image>>,
+    pub(super) images: VecMap<Process, std::sync::Arc<tumult_images::Image>>,
 }
 
 impl Sim {
@@ -105,7 +104,7 @@ impl Sim {
     #[track_caller]
     pub fn start_after(&mut self, process: Process, others: impl IntoIterator<Item = Process>) {
         assert!(!self.started, "failed to set the startup order: the simulation has started; call `start_after` first");
-        self.startup.order.entry(process).or_default().extend(others);
+        self.startup.order.get_or_default(process).extend(others);
     }
 
     /// Marks a process as ready once it has finished.
@@ -145,7 +144,7 @@ impl Sim {
              `run_until`",
             self.name(process)
         );
-        self.startup.conditions.entry(process).or_default()
+        self.startup.conditions.get_or_default(process)
     }
 
     /// Returns the end of the start-up, which is 0 for a run without one.

@@ -88,7 +88,7 @@ pub(super) fn connect(sim: &mut Sim, definition: &Definition) {
 
 /// Lets a port of each machine's loopback lead to a port of a server.
 pub(super) fn publish(sim: &Sim, port: u16, server: (Process, u16)) {
-    sim.inner().world.borrow_mut().net.published.entry(port).or_insert(server);
+    sim.inner().world.borrow_mut().net.published.get_or_insert(port, server);
 }
 
 fn handle_exits(sim: &mut Sim, process: Process, machine: &Machine) {

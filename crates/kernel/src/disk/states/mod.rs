@@ -21,6 +21,7 @@ use super::nodes::NodeId;
 use super::pages::PAGE;
 use super::parts::{Operation, chosen, chosen_fates};
 use super::survivors::Survivors;
+use tumult_base::OrderBy;
 
 /// The lost parts of a state, as ascending ranges with gaps between them.
 pub type Lost = Vec<RangeInclusive<u32>>;
@@ -32,7 +33,7 @@ const EFFORT: usize = 2048;
 /// Returns the state that loses these ranges.
 pub fn merged(ranges: impl IntoIterator<Item = Range<u32>>) -> Lost {
     let mut ranges: Vec<_> = ranges.into_iter().filter(|range| !range.is_empty()).collect();
-    ranges.sort_by_key(|range| range.start);
+    ranges.order_by(|range| range.start);
     ranges.dedup_by(|next, last| (next.start <= last.end).then(|| last.end = last.end.max(next.end)).is_some());
     ranges.into_iter().map(|range| range.start..=range.end - 1).collect()
 }

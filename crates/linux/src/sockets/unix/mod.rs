@@ -7,7 +7,6 @@ mod passed;
 pub(crate) mod stream;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::{Rc, Weak};
 
@@ -37,7 +36,7 @@ pub(crate) struct Names {
     /// Abstract names, which are not in the file system.
     by_abstract_name: VecMap<Vec<u8>, BoundSocket>,
     /// Sockets by the inode number of their file.
-    by_file: BTreeMap<u64, BoundSocket>,
+    by_file: VecMap<u64, BoundSocket>,
     /// Number of generated names. As on Linux, a generated name is a zero and five digits.
     generated: u32,
 }

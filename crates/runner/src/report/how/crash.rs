@@ -119,7 +119,7 @@ impl RunView<'_> {
         let mut later: Vec<usize> = lost.iter().take(LOST_MAX).filter_map(|(_, file)| rename_of(file)).collect();
         later.extend([last_change, promises.last().copied(), promises.first().copied(), end].into_iter().flatten());
         later.retain(|event| lost.iter().all(|(other, _)| other != event));
-        later.sort_unstable();
+        later.order();
         later.dedup();
 
         let mut lines: Vec<String> = lost.iter().take(LOST_MAX).map(|(event, _)| self.row("lost", *event)).collect();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::super::packet::Packet;
 use super::RunView;
 use super::slice::{Slice, changes_disk};
-use tumult_base::VecMap;
+use tumult_base::{OrderBy, VecMap};
 use tumult_kernel::trace::{Kind, RecordingInternals as _};
 use tumult_kernel::world::ProcessEvent;
 use tumult_scenario::fault::Step;
@@ -52,7 +52,7 @@ impl RunView<'_> {
             }
         }
         let mut effects: Vec<(usize, usize)> = groups.entries().iter().map(|(_, group)| *group).collect();
-        effects.sort_unstable();
+        effects.order();
         let mut lines = VecMap::new();
         // The latest effects are the closest to the failure.
         for (first, count) in &effects[effects.len().saturating_sub(FAULT_LINES_MAX)..] {

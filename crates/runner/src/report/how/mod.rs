@@ -77,7 +77,7 @@ impl RunView<'_> {
         }
         let closes = |n: &usize| Packet::of(self.recording, *n).is_some_and(Packet::closes);
         chosen.extend(causes.iter().copied().filter(closes).take(CLOSED_MAX));
-        chosen.sort_unstable();
+        chosen.order();
         chosen.dedup();
         // Many effects of faults must not displace the failure itself.
         let most = LINES_MAX.max(chosen.len() + BRIEF);
@@ -160,7 +160,7 @@ impl RunView<'_> {
             }
         }
         let mut roots: Vec<usize> = last.values().map(|n| *n as usize).collect();
-        roots.sort_unstable();
+        roots.order();
         roots.reverse();
         roots.truncate(BLOCKED_MAX);
         roots

@@ -122,7 +122,7 @@ impl Traffic<'_> {
         shown[0] = ours[0];
         let ends = last_common.iter().copied().chain((!missing.is_empty()).then_some(last));
         shown.extend(ends.flat_map(|end| self.consequences(&ours[..=end], paths)));
-        shown.sort_unstable();
+        shown.order();
         shown.dedup();
         shown
     }

@@ -1,7 +1,5 @@
 //! The story of wrong data: the reads and writes of a [`Conflict`], interleaved, under their requests.
 
-use std::collections::BTreeMap;
-
 use super::conflicts::{Conflict, Inquiry, Relation, Work};
 use super::message::{Part, words};
 use super::origins::source;
@@ -82,7 +80,7 @@ impl Inquiry<'_, '_> {
     }
 
     /// Returns the steps that are shown, with the letters of their requests.
-    fn labels(&self, conflict: &Conflict<'_>) -> BTreeMap<usize, String> {
+    fn labels(&self, conflict: &Conflict<'_>) -> VecMap<usize, String> {
         let stale = match &conflict.work[..] {
             [one, other] => [self.stale_read(one, other), self.stale_read(other, one)],
             _ => [None; 2],

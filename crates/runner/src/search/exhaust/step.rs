@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::bounds::CompleteBounds;
-use tumult_base::{Time, VecMap};
+use tumult_base::{OrderBy, Time, VecMap};
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{Plan, PlannedFault, What, When};
 use tumult_scenario::sim::Roles;
@@ -72,9 +72,9 @@ pub(super) fn steps(recording: &Recording, roles: &Roles, bounds: &CompleteBound
             _ => {}
         }
     }
-    let running = last.into_entries().into_iter().filter(|(process, _)| roles.running.contains(process));
+    let running = last.into_iter().filter(|(process, _)| roles.running.contains(process));
     found.extend(running.map(|(p, at)| Step { at: at + Duration::from_nanos(1), what: Act::Crash(p) }));
-    found.sort_unstable();
+    found.order();
     found.dedup();
     found
 }

@@ -24,7 +24,7 @@ use super::shrink::{Cutoff, Shrunk};
 use super::starts::after_start_up;
 use super::threads::in_parallel;
 use super::time_limit::TimeLimit;
-use tumult_base::{Branch, Seed};
+use tumult_base::{Branch, OrderBy, Seed};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 pub(super) use near::Near;
@@ -73,7 +73,7 @@ impl Rerunner<'_> {
         let ends = ends.into_inner().expect("runs catch their panics");
         let with = |wanted: End| ends.iter().filter(move |(_, end)| *end == wanted).map(|(n, _)| *n);
         let mut held: Vec<usize> = with(End::Held).collect();
-        held.sort_unstable();
+        held.order();
         self.held.borrow_mut().extend(held.into_iter().map(|n| configs[n].clone()));
         Rate { failing: with(End::Same).count(), runs: ends.len() }
     }

@@ -75,7 +75,7 @@ pub(in crate::search) fn scope(
         };
         by_signature.get_or_insert(first.0.signature(), Other { count: 0, first }).count += 1;
     }
-    let mut others: Vec<Other> = by_signature.into_entries().into_iter().map(|(_, other)| other).collect();
+    let mut others: Vec<Other> = by_signature.into_values().collect();
     let failing = alike + others.iter().map(|other| other.count).sum::<u64>();
     let kinds = 1 + others.len();
     let these =

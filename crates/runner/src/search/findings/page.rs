@@ -1,11 +1,10 @@
 //! Renders findings as one HTML page, which needs no script and no other file.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
 use super::{Coverage, Finding, Findings, Part, Standing};
 use crate::text::visible;
-use tumult_base::{VecSet, counted};
+use tumult_base::{VecMap, VecSet, counted};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -81,11 +80,11 @@ fn write_row(out: &mut String, label: &str, class: &str, text: &str) -> fmt::Res
 
 /// Writes a table with a row for each piece of work, and a column for each fault of each part.
 fn write_matrix(out: &mut String, coverage: &[Coverage]) -> fmt::Result {
-    let mut rows = BTreeMap::<&str, BTreeMap<(Part, &str), &Coverage>>::new();
+    let mut rows = VecMap::<&str, VecMap<(Part, &str), &Coverage>>::new();
     for it in coverage {
-        rows.entry(&it.work).or_default().insert((it.part, &it.fault), it);
+        rows.get_or_default(&it.work).insert((it.part, &it.fault), it);
     }
-    let columns: VecSet<_> = rows.values().flat_map(BTreeMap::keys).collect();
+    let columns: VecSet<_> = rows.values().flat_map(VecMap::keys).collect();
     out.push_str(
         "<section><h2>Which requests met which faults</h2><p>Each cell has the tried and the planned cases. \
          A case has failed if it has any finding.</p><div class='scroll'><table><thead><tr><th rowspan='2'>work</th>",
@@ -96,7 +95,7 @@ fn write_matrix(out: &mut String, coverage: &[Coverage]) -> fmt::Result {
     out.push_str("</tr><tr>");
     columns.iter().try_for_each(|(_, fault)| write!(out, "<th scope='col'>{}</th>", html(fault)))?;
     out.push_str("</tr></thead><tbody>\n");
-    for (work, cells) in &rows {
+    for (work, cells) in rows.iter() {
         write!(out, "<tr><th scope='row'>{}</th>", html(work))?;
         for column in &columns {
             match cells.get(column) {

@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use tumult_base::OrderBy;
 use tumult_scenario::fault::{PlannedFault, What, When};
 
 /// Returns variants of `faults` in which two of them are merged into one that is no longer than `longest`. `names` are
@@ -51,14 +52,14 @@ fn as_one(one: &What<String>, other: &What<String>, names: &[String]) -> Vec<Wha
     let mut groups = vec![];
     for (side, more) in ones.iter().flat_map(|side| others.iter().map(move |more| (side, more))) {
         let mut side = [*side, *more].concat();
-        side.sort_unstable();
+        side.order();
         side.dedup();
         let rest: Vec<String> = names.iter().filter(|name| !side.contains(name)).cloned().collect();
         if !rest.is_empty() {
             groups.push(vec![side, rest]);
         }
     }
-    groups.sort_unstable();
+    groups.order();
     groups.dedup();
     groups.into_iter().map(What::Partition).chain([one.clone(), other.clone()]).collect()
 }

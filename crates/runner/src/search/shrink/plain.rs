@@ -2,7 +2,7 @@
 
 use super::Shrinker;
 use super::ddmin::ddmin;
-use tumult_base::{Choices, Drawn, MessageName, Step, Time, VariedChoices as _, collections::HashMap};
+use tumult_base::{Choices, Drawn, MessageName, OrderBy, Step, Time, VariedChoices as _, collections::HashMap};
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_runtime::net::DropReason;
 
@@ -174,7 +174,7 @@ fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
             found.push((r.a, number));
         }
     }
-    found.sort_unstable();
+    found.order();
     found.dedup();
     let name = |index: u64| names.get(index as usize).cloned();
     let message = |(pair, number): (u64, u64)| {

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::{REPLAYS, Shrinker, with};
-use tumult_base::{Redraw, Time};
+use tumult_base::{OrderBy, Redraw, Time};
 use tumult_scenario::fault::{PlannedFault, When};
 use tumult_scenario::sim::{DRAWN, SimConfig};
 
@@ -58,7 +58,7 @@ impl Cut {
 /// beginning of the cut, or to their former distance from the end of their predecessor.
 fn cuts(faults: &[PlannedFault]) -> Vec<Cut> {
     let mut spans: Vec<(Time, Time)> = faults.iter().filter_map(span).collect();
-    spans.sort_unstable();
+    spans.order();
     let mut cuts = vec![];
     for len in (1..=CUT_LEN_MAX).rev() {
         for (n, removed) in spans.windows(len).enumerate() {

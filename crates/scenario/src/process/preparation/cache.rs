@@ -5,7 +5,6 @@
 //! used. So any change of these files is noticed without reading them. The `.lock` file lets one process make the entry
 //! while the others wait. Files are replaced by renames, so readers need no lock.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::hash::{Hash as _, Hasher as _};
 use std::io::{self, BufWriter, Write as _};
@@ -15,6 +14,7 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::sim::output_folder;
+use tumult_base::VecMap;
 use tumult_base::collections::StableHasher;
 use tumult_executables::real_files::{self, Inputs, Stamp, create_private};
 use tumult_kernel::disk::{Snapshot, SnapshotInternals as _};
@@ -25,7 +25,7 @@ const FOLDER: &str = "prepared";
 const SIZE_MAX: u64 = 2 << 30;
 
 /// The snapshots that this process has mapped. They stay, because disks of any run may refer to them.
-static MAPPED: Mutex<BTreeMap<Stamp, &'static Snapshot>> = Mutex::new(BTreeMap::new());
+static MAPPED: Mutex<VecMap<Stamp, &'static Snapshot>> = Mutex::new(VecMap::new());
 
 /// The place of one key in the cache.
 pub(super) struct Entry {
@@ -131,7 +131,7 @@ fn map(file: &File, stamp: Stamp) -> io::Result<&'static Snapshot> {
         return Ok(snapshot);
     }
     let snapshot = Snapshot::decode(real_files::map(file)?).ok_or(io::ErrorKind::InvalidData)?;
-    Ok(mapped.entry(stamp).or_insert(Box::leak(Box::new(snapshot))))
+    Ok(mapped.get_or_insert(stamp, Box::leak(Box::new(snapshot))))
 }
 
 fn checksum(bytes: &[u8]) -> u64 {

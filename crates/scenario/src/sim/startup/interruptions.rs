@@ -1,13 +1,12 @@
 //! The faults that wait for a request of the start-up. They are armed before it, and end with it.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::crashes::as_start_up_cycle;
 use super::supervisor::INTERVAL;
 use crate::fault::PlannedFault;
 use crate::sim::{PlannedFaultInternals as _, Process, Sim, SimConfig};
-use tumult_base::Time;
+use tumult_base::{Time, VecMap};
 
 /// The time after which a fault without a duration is healed, since the start-up waits for that.
 const LASTS_MAX: Duration = Duration::from_secs(60);
@@ -17,7 +16,7 @@ const LASTS_MAX: Duration = Duration::from_secs(60);
 pub(in crate::sim) struct Interruptions {
     /// Number of its writes to connections, once it has ended.
     pub(in crate::sim) writes: u64,
-    ready_at: BTreeMap<Process, Time>,
+    ready_at: VecMap<Process, Time>,
     /// The arguments of [`Sim::spare_startup`].
     spared: Vec<Process>,
 }

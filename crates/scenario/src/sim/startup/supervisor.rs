@@ -2,7 +2,6 @@
 //!
 //! It serves the start-up, and the start of a new release. *Must never* change a run before such a fault.
 
-use std::collections::BTreeMap;
 use std::rc::Weak;
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ use super::remains::StartKind;
 use crate::fault::Hit;
 use crate::process::Readiness;
 use crate::sim::{PlannedFaultInternals as _, Process, RunHooks, Sim};
-use tumult_base::{Effect, Time, VecSet};
+use tumult_base::{Effect, Time, VecMap, VecSet};
 use tumult_kernel::process::{Exit, Release, RestartPolicy, State};
 use tumult_runtime::runtime::incidents::{Death, Manner};
 use tumult_runtime::runtime::{Cause, Run, current};
@@ -23,15 +22,15 @@ pub(super) const INTERVAL: Duration = Duration::from_millis(10);
 const PAUSES: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(65)];
 
 /// The conditions of the processes that are not ready.
-type Waiting = BTreeMap<Process, Conditions>;
+type Waiting = VecMap<Process, Conditions>;
 
 /// The interrupted starts of a run.
 #[derive(Default)]
 pub(in crate::sim) struct Supervisor {
-    declared: BTreeMap<Process, Readiness>,
+    declared: VecMap<Process, Readiness>,
     /// Whether a fault has interrupted a start, until all processes are ready.
     has_fault: bool,
-    starts: BTreeMap<Process, Start>,
+    starts: VecMap<Process, Start>,
     /// The start-up keeps its own conditions.
     new_releases: Waiting,
     /// The cue for the checks of the new releases.
@@ -121,7 +120,7 @@ impl Supervisor {
 
     /// Adds the processes of the start-up that have started since the fault, whose aftermath may reach them.
     pub(super) fn adopt(&mut self, run: &Run, waiting: &Waiting) {
-        for (process, conditions) in waiting {
+        for (process, conditions) in waiting.iter() {
             if conditions.deadline.is_some() && !self.starts.contains_key(process) {
                 self.add(run, *process, conditions.declared.clone());
             }
@@ -137,13 +136,13 @@ impl Supervisor {
         let hit = ended.filter(|it| it.end.is_some_and(|(at, _)| at == now)).map(|it| it.from);
         let cell = world.processes.get_mut(process);
         let (policy, since) = (cell.restart_policy.take(), hit.unwrap_or(cell.since));
-        self.starts.entry(process).or_insert(Start { required, policy, since, failures: 0, restarts_at: None });
+        self.starts.get_or_insert(process, Start { required, policy, since, failures: 0, restarts_at: None });
     }
 
     /// Updates the `waiting` processes, restarts those that have ended, and fails the run if one cannot start. No fault has
     /// been active since `quiet_since`.
     pub(super) fn check(&mut self, run: &Run, waiting: &mut Waiting, quiet_since: Option<Time>) {
-        for (&process, start) in &mut self.starts {
+        for (&process, start) in self.starts.iter_mut() {
             let Err(why) = start.check(run, process, waiting, &mut self.handled, quiet_since) else { continue };
             let world = run.world.borrow();
             let cell = world.processes.get(process);
@@ -212,7 +211,7 @@ impl Start {
 
     /// Requires the conditions again, except for the functions that have been true.
     fn renew<'a>(&self, run: &Run, process: Process, waiting: &'a mut Waiting) -> &'a mut Conditions {
-        let conditions = waiting.entry(process).or_default();
+        let conditions = waiting.get_or_default(process);
         let (functions, deadline) = (std::mem::take(&mut conditions.functions), Some(run.world.borrow().now()));
         *conditions = Conditions { functions, deadline, ..Conditions::of(&self.required) };
         conditions
@@ -244,7 +243,7 @@ fn check_new_releases(run: &Run, weak: &Weak<RunHooks>) {
     if waiting.is_empty()
         || quiet_since.is_none() && settled_since.is_some_and(|at| now >= at + PAUSES[PAUSES.len() - 1])
     {
-        for process in waiting.into_keys() {
+        for (process, _) in waiting {
             run.world.borrow_mut().processes.get_mut(process).output = None;
         }
         supervisor.dismiss(run);

@@ -14,7 +14,6 @@ mod story;
 mod survey;
 mod trial;
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::crash_points::Point;
@@ -34,8 +33,8 @@ pub(super) use case::Case;
 use schedule::Schedule;
 pub(super) use survey::Survey;
 use trial::Trial;
-use tumult_base::counted;
 use tumult_base::judge::Obligation;
+use tumult_base::{VecMap, counted};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig};
@@ -54,7 +53,7 @@ struct Auto<'a> {
     schedule: Schedule,
     findings: Findings,
     /// The reports of the new findings, by their tokens.
-    reports: BTreeMap<String, Box<Failed>>,
+    reports: VecMap<String, Box<Failed>>,
     passed: Vec<(u64, RunDigest)>,
     runs: u64,
     test_failures: Vec<CausedFailure>,
@@ -82,7 +81,7 @@ impl Search {
         let folder = self.folder.as_deref().filter(|_| self.bug.is_none());
         let mut progress = Progress::new(folder, &self.identity(&config), &first, "cases", begun);
         let (passed, findings, reports) =
-            (vec![(0, self.digest(0, &config, first))], Findings::default(), BTreeMap::new());
+            (vec![(0, self.digest(0, &config, first))], Findings::default(), VecMap::new());
         let mut auto = Auto {
             search: self,
             runner: strict,

@@ -1,6 +1,5 @@
 //! [`Schedule`]: gives each part a share of the real time. The order within a part does not depend on it.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -25,8 +24,8 @@ pub(super) struct Done {
 }
 
 pub(super) struct Schedule {
-    cases: BTreeMap<Part, Vec<Case>>,
-    done: BTreeMap<Part, Done>,
+    cases: VecMap<Part, Vec<Case>>,
+    done: VecMap<Part, Done>,
     head_start: Duration,
 }
 
@@ -43,16 +42,16 @@ const fn share(part: Part) -> u32 {
 
 impl Schedule {
     /// `run_time` is the duration of the undisturbed run.
-    pub(super) fn new(cases: BTreeMap<Part, Vec<Case>>, run_time: Duration) -> Self {
+    pub(super) fn new(cases: VecMap<Part, Vec<Case>>, run_time: Duration) -> Self {
         let done = cases.keys().map(|part| (*part, Done::default())).collect();
         Self { cases, done, head_start: run_time * HEAD_START }
     }
 
-    pub(super) const fn done(&self) -> &BTreeMap<Part, Done> {
+    pub(super) const fn done(&self) -> &VecMap<Part, Done> {
         &self.done
     }
 
-    pub(super) fn resume(&mut self, done: BTreeMap<Part, Done>) {
+    pub(super) fn resume(&mut self, done: VecMap<Part, Done>) {
         self.done.extend(done);
     }
 
@@ -78,13 +77,13 @@ impl Schedule {
 
     /// Counts the next case of a part.
     pub(super) fn count(&mut self, part: Part, has_finding: bool) {
-        let done = self.done.entry(part).or_default();
+        let done = self.done.get_or_default(part);
         done.failed.extend(has_finding.then_some(done.tried));
         done.tried += 1;
     }
 
     pub(super) fn charge(&mut self, part: Part, time: Duration) {
-        self.done.entry(part).or_default().spent += time;
+        self.done.get_or_default(part).spent += time;
     }
 
     pub(super) fn coverage(&self) -> Vec<Coverage> {

@@ -1,6 +1,5 @@
 //! [`Survey`]: the undisturbed run, from which all searches derive their cases, and the limits that its test declares.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::case::{Case, stop_of};
@@ -12,7 +11,7 @@ use crate::search::exhaust::requests::{Focus, Oracle};
 use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
-use tumult_base::{OrderBy, Time};
+use tumult_base::{OrderBy, Time, VecMap};
 use tumult_scenario::audit::{Flow, Tolerance};
 use tumult_scenario::fault::{FaultKind, PlannedFault};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -44,7 +43,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the cases of this machine, those of each part in their order.
-    pub(super) fn cases(&self, runner: &Runner<'_>, points: Result<Vec<Point>, String>) -> BTreeMap<Part, Vec<Case>> {
+    pub(super) fn cases(&self, runner: &Runner<'_>, points: Result<Vec<Point>, String>) -> VecMap<Part, Vec<Case>> {
         let points =
             points.inspect_err(|name| self.omit(&format!("crash points, since the disk of {name} takes no time")));
         let [requests, mut operations] = self.search.request_cases(self);
@@ -53,17 +52,19 @@ impl<'a> Survey<'a> {
         let mut ranked = vec![];
         for list in [requests, races, crashes, operations, random::plans(self), random::seeds(self, runner)] {
             // Three searches take turns within the startup.
-            let mut ranks = BTreeMap::<Part, usize>::new();
+            let mut ranks = VecMap::<Part, usize>::new();
             for case in list.into_iter().filter(|case| case.faults().all(|fault| self.tolerates(fault))) {
-                ranked.push((*ranks.entry(case.part).and_modify(|rank| *rank += 1).or_default(), case));
+                let rank = ranks.get_or_default(case.part);
+                ranked.push((*rank, case));
+                *rank += 1;
             }
         }
         ranked.order_by(|(rank, case)| (case.part, *rank));
         let (all, (_, shard)) =
             (self.near_pins(ranked.into_iter().map(|(_, case)| case).collect()), self.search.only_case());
-        let mut parts = BTreeMap::<Part, Vec<Case>>::new();
+        let mut parts = VecMap::<Part, Vec<Case>>::new();
         for case in all.into_iter().skip(shard.index as usize - 1).step_by(shard.count as usize) {
-            parts.entry(case.part).or_default().push(case);
+            parts.get_or_default(case.part).push(case);
         }
         parts
     }

@@ -1,6 +1,5 @@
 //! The faults that the search tries at a request, and at a suspension point.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests, describe};
@@ -9,7 +8,7 @@ use super::plain_test::PLAIN_TEST;
 use super::shape::{ends_session, may_write, only_prepares};
 use crate::search::exhaust::walk::Trial;
 use crate::search::subject::Subject;
-use tumult_base::{Time, VecSet};
+use tumult_base::{Time, VecMap, VecSet};
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Rejection;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, since_start_up};
@@ -171,9 +170,10 @@ fn faults(
 
 /// Returns the places at the distinct suspension points of a run.
 pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> {
-    let (mut known, mut visits, mut places) = (VecSet::new(), BTreeMap::new(), vec![]);
+    let (mut known, mut visits, mut places) = (VecSet::new(), VecMap::new(), vec![]);
     for it in run.listing.suspensions.iter().filter(|it| focus.includes_future(it)) {
-        let nth = visits.entry((it.process, &it.point)).and_modify(|count| *count += 1).or_insert(1);
+        let nth = visits.get_or_insert((it.process, &it.point), 0);
+        *nth += 1;
         if known.insert((it.process, &it.point, it.stack, it.turn.min(TURNS_MAX))) {
             let process = &run.process_names[it.process as usize];
             let fault = planned(

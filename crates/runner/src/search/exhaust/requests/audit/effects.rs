@@ -3,11 +3,9 @@
 //! Under faults, a call cannot be traced to its request. So the undisturbed run yields [`Laws`], such as one
 //! `INSERT INTO shipments` for each `POST /orders`, and only the totals must follow them.
 
-use std::collections::BTreeMap;
-
 use super::tallies::{Class, Effect, Tally, tallies};
 use super::{Anomaly, DUPLICATED, LOST_EFFECT, PARTIAL_EFFECT, REPETITION};
-use tumult_base::{Time, VecSet, counted};
+use tumult_base::{Time, VecMap, VecSet, counted};
 use tumult_scenario::audit::Flow;
 use tumult_scenario::sim::RunOutcome;
 
@@ -24,7 +22,7 @@ struct Demand {
 }
 
 /// The number of occurrences of an effect for each request with these words.
-type Shares = BTreeMap<String, u64>;
+type Shares = VecMap<String, u64>;
 
 #[derive(Debug)]
 struct Law {
@@ -37,7 +35,7 @@ struct Law {
 
 /// Each effect of the undisturbed run, with its law if it follows one.
 #[derive(Debug)]
-pub(super) struct Laws(BTreeMap<Effect, Option<Law>>);
+pub(super) struct Laws(VecMap<Effect, Option<Law>>);
 
 impl Laws {
     pub(super) fn of(run: &RunOutcome, flows: &[Flow]) -> Self {
@@ -46,7 +44,8 @@ impl Laws {
             let (total, within) = (usual.total(), shares_within_requests(&usual, flows));
             let is_synchronous = sum(&within, &demand, |it| it.succeeded) == Some(total);
             let proportional = demand.iter().filter(|(_, it)| it.succeeded >= SAMPLE_MIN && total % it.succeeded == 0);
-            let proportional = proportional.map(|(words, it)| Shares::from([(words.clone(), total / it.succeeded)]));
+            let proportional =
+                proportional.map(|(words, it)| Shares::from_iter([(words.clone(), total / it.succeeded)]));
             let explanations = if is_synchronous { vec![within] } else { proportional.collect() };
             // A backfill also writes a row for each request, but only once.
             let recurs = usual.confirmed.len() as u64 >= SAMPLE_MIN;
@@ -55,7 +54,7 @@ impl Laws {
             (effect, holds.then_some(Law { explanations, is_synchronous, usual }))
         };
         // A restart repeats the effects of the startup, which are then no new kind.
-        let mut all: BTreeMap<_, _> = tallies(run, Time::ZERO).into_keys().map(|effect| (effect, None)).collect();
+        let mut all: VecMap<_, _> = tallies(run, Time::ZERO).into_iter().map(|(effect, _)| (effect, None)).collect();
         all.extend(tallies(run, start_of(flows)).into_iter().map(law));
         Self(all)
     }
@@ -85,7 +84,7 @@ impl Laws {
         let detour = detour.map(|(effect, _)| effect.words.clone());
         let mut anomalies = vec![];
         for (effect, law) in self.all() {
-            let tally = tallies.entry(effect.clone()).or_default();
+            let tally = tallies.get_or_default(effect.clone());
             anomalies.extend(law.loss(effect, tally, &demand));
             if flows.iter().all(|flow| !flow.has_repetitions) {
                 anomalies.extend(law.repetition(effect, tally, &demand));
@@ -99,7 +98,7 @@ impl Laws {
     }
 
     /// Finds two effects that only this `request` has, of which one has occurred for more requests than the other.
-    fn partial(&self, request: &str, tallies: &BTreeMap<Effect, Tally>) -> Option<Anomaly> {
+    fn partial(&self, request: &str, tallies: &VecMap<Effect, Tally>) -> Option<Anomaly> {
         let own = self.all().filter(|(_, law)| law.is_synchronous && law.explanations[0].len() == 1);
         let own = own.filter_map(|(effect, law)| {
             let (share, tally) = (*law.explanations[0].get(request)?, &tallies[effect]);
@@ -142,7 +141,7 @@ impl Law {
         self.explanations.iter().flat_map(Shares::keys).map(|it| format!("`{it}`")).collect::<Vec<_>>().join(" or ")
     }
 
-    fn loss(&self, effect: &Effect, tally: &Tally, demand: &BTreeMap<String, Demand>) -> Option<Anomaly> {
+    fn loss(&self, effect: &Effect, tally: &Tally, demand: &VecMap<String, Demand>) -> Option<Anomaly> {
         let due = self.explanations.iter().map(|shares| sum(shares, demand, |it| it.acknowledged)).min()??;
         // After an outage, one message or one statement may carry the whole backlog.
         let may_be_batch =
@@ -156,7 +155,7 @@ impl Law {
         })
     }
 
-    fn repetition(&self, effect: &Effect, tally: &Tally, demand: &BTreeMap<String, Demand>) -> Option<Anomaly> {
+    fn repetition(&self, effect: &Effect, tally: &Tally, demand: &VecMap<String, Demand>) -> Option<Anomaly> {
         let limits: Option<Vec<u64>> =
             self.explanations.iter().map(|shares| sum(shares, demand, |it| it.sent)).collect();
         let (limit, found) = (limits?.into_iter().max()?, tally.total() - tally.harmless);
@@ -171,19 +170,19 @@ impl Law {
 }
 
 /// Returns the occurrences that some requests explain; `None` if a run lacks their kind.
-fn sum(shares: &Shares, demand: &BTreeMap<String, Demand>, count: fn(&Demand) -> u64) -> Option<u64> {
+fn sum(shares: &Shares, demand: &VecMap<String, Demand>, count: fn(&Demand) -> u64) -> Option<u64> {
     shares.iter().map(|(request, share)| Some(share * count(demand.get(request)?))).sum()
 }
 
 /// Counts the writing requests of the clients.
-fn demand(flows: &[Flow]) -> BTreeMap<String, Demand> {
-    let (mut all, mut known) = (BTreeMap::<String, Demand>::new(), VecSet::new());
+fn demand(flows: &[Flow]) -> VecMap<String, Demand> {
+    let (mut all, mut known) = (VecMap::<String, Demand>::new(), VecSet::new());
     for (number, flow) in flows.iter().enumerate() {
         for pass in flow.passes.iter().chain(&flow.controls) {
             let retry = pass.retry.as_ref().map(|retry| (pass.acknowledged(), retry.failure.is_none()));
             let sent = (0..pass.sent.len()).map(|step| (step, step < pass.acknowledged())).chain(retry);
             for (step, has_succeeded) in sent.filter(|(step, _)| !flow.steps[*step].is_read) {
-                let demand = all.entry(flow.steps[step].words.clone()).or_default();
+                let demand = all.get_or_default(flow.steps[step].words.clone());
                 demand.sent += 1;
                 demand.succeeded += u64::from(has_succeeded);
                 demand.acknowledged += u64::from(has_succeeded && known.insert((number, pass.number, step)));
@@ -200,7 +199,8 @@ fn shares_within_requests(tally: &Tally, flows: &[Flow]) -> Shares {
         let sent = flow.passes.iter().flat_map(|pass| flow.steps.iter().zip(&pass.sent[..pass.acknowledged()]));
         for (step, time) in sent.filter(|(step, _)| !step.is_read) {
             let count = tally.confirmed.iter().filter(|(at, _)| time.contains(at)).map(|(_, count)| count).sum();
-            shares.entry(step.words.clone()).and_modify(|least| *least = u64::min(*least, count)).or_insert(count);
+            let least = shares.get_or_insert(step.words.clone(), count);
+            *least = count.min(*least);
         }
     }
     shares.retain(|_, share| *share > 0);

@@ -1,11 +1,11 @@
 //! Counts the rows that the services commit and the calls that they make.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::super::shape::{main_message, outline};
 use super::flows::{answer_to, identity_of, is_read, name_of};
 use tumult_base::message::{Meaning, Verb};
-use tumult_base::{Time, VecSet};
+use tumult_base::{Time, VecMap, VecSet};
 use tumult_scenario::audit::Answer;
 use tumult_scenario::fault::{ConditionInternals as _, Outcome, What, When};
 use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
@@ -77,7 +77,7 @@ impl Tally {
 }
 
 /// Counts the effects that the services have had since `start`.
-pub(super) fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> {
+pub(super) fn tallies(run: &RunOutcome, start: Time) -> VecMap<Effect, Tally> {
     let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
     let cut = run
         .listing
@@ -88,20 +88,19 @@ pub(super) fn tallies(run: &RunOutcome, start: Time) -> BTreeMap<Effect, Tally> 
         it.sent >= start && !clients.contains(&it.sender) && (it.reply.is_some() || Some(it.position) != cut)
     };
     let senders: VecSet<u32> = all.iter().map(|it| it.sender).collect();
-    let mut tallies = BTreeMap::<Effect, Tally>::new();
+    let mut tallies = VecMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
         let Some(words) = name_of(call).filter(|it| !is_read(it)) else {
             continue;
         };
         tallies
-            .entry(Effect { class: Class::Message, words })
-            .or_default()
+            .get_or_default(Effect { class: Class::Message, words })
             .add_call(call, senders.contains(&call.receiver));
     }
     for transaction in transactions(all).iter().filter(|it| !it.is_undone()) {
         let Some(end) = Some(&all[transaction.end().exchanges[1]]).filter(counts) else { continue };
         for (effect, count) in transaction.calls.iter().filter_map(effect_of) {
-            let tally = tallies.entry(effect).or_default();
+            let tally = tallies.get_or_default(effect);
             if transaction.has_ended() {
                 tally.confirmed.extend((count > 0).then_some((end.sent, count)));
             } else {

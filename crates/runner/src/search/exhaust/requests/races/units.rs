@@ -1,6 +1,5 @@
 //! Divides the exchanges of an undisturbed run into [`Unit`]s of work: requests, background work and starts.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::super::distinct::is_starting;
@@ -39,12 +38,12 @@ pub(super) enum Origin {
 }
 
 /// Returns the routes from clients to services, each with a request during which the service has made a call.
-pub(super) fn entrances(all: &[Exchange]) -> BTreeMap<Route, usize> {
-    let (mut outer, mut inner) = (BTreeMap::new(), VecSet::new());
+pub(super) fn entrances(all: &[Exchange]) -> VecMap<Route, usize> {
+    let (mut outer, mut inner) = (VecMap::new(), VecSet::new());
     for (index, request) in all.iter().enumerate() {
         let calls = until_reply(all, index, index + 1).map(|call| all[call].route());
         for route in calls.filter(|route| route.sender == request.receiver && *route != request.route()) {
-            outer.entry(request.route()).or_insert(index);
+            outer.get_or_insert(request.route(), index);
             inner.insert(route);
         }
     }

@@ -123,13 +123,12 @@ impl<'a> Workload<'a> {
         kind.request.as_ref()?;
         let named = if held.origin == Origin::Background { &held.calls[..] } else { &[held.start] };
         let ours: VecSet<&str> = named.iter().flat_map(|index| values(self.exchange(*index))).collect();
-        let mut others: Vec<&Unit> =
-            self.units_of(kind).filter(|it| it.start != held.start && self.counts(it)).collect();
-        others.sort_by_cached_key(|other| {
-            let shared = values(self.exchange(other.start)).intersection(&ours).count();
-            (Reverse(shared), other.start < held.start, other.start.abs_diff(held.start))
-        });
-        others.into_iter().find(|other| !self.needs_later_reply(other, held))
+        let shared = |other: &Unit| values(self.exchange(other.start)).intersection(&ours).count();
+        let others = self.units_of(kind).filter(|it| it.start != held.start && self.counts(it));
+        let mut others: Vec<(usize, &Unit)> = others.map(|other| (shared(other), other)).collect();
+        others
+            .order_by(|(shared, other)| (Reverse(*shared), other.start < held.start, other.start.abs_diff(held.start)));
+        others.into_iter().map(|(_, other)| other).find(|other| !self.needs_later_reply(other, held))
     }
 
     /// Returns whether a request contains an ID or a token that its client learns only after `held` has begun.
