@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tumult_sim::fault::{FaultKind, Profile};
+use tumult_sim::net::{TcpListener, TcpStream};
 use tumult_sim::{Experiment, Sim, time};
 
 use crate::{Project, line};
@@ -45,10 +46,10 @@ fn marked_as_fixed(x: &mut Experiment<'_>) {
 #[test]
 fn kept_finding_is_hidden_only_while_its_failure_mode_is_open() {
     let project = Project::new();
-    project.run(TEST, 101, &["1 new failure mode", "cargo tumult new FM_003 "]);
+    project.run(TEST, 101, &["1 new failure mode", "cargo tumult new FM_005 "]);
     let summary: Value = serde_json::from_str(&project.read("out/cargo-tumult/rust-planted/summary.json")).unwrap();
     let mut entry = summary["findings"]["list"][0]["key"].clone();
-    for (mode, status, text) in [("FM_001", 0, "1 known"), ("FM_002", 101, "no longer"), ("FM_003", 101, "no longer")] {
+    for (mode, status, text) in [("FM_001", 0, "1 known"), ("FM_002", 101, "no longer"), ("FM_005", 101, "no longer")] {
         entry["open"] = mode.into();
         project.write(KNOWN, &json!({ "version": 1, "findings": [entry] }).to_string());
         assert!(project.read(line(&project.run(TEST, status, &[text]), " OPEN")).contains(text));
@@ -64,14 +65,69 @@ fn failure_mode_does_not_warn_of_a_finding_that_its_origin_knows() {
     for (kept, (key, value), warns) in [
         ("FM_002", ("accepted", "it is short"), false),
         ("FM_002", ("open", "FM_001"), false),
-        ("FM_002", ("open", "FM_003"), true),
-        ("FM_003", ("accepted", "it is short"), true),
+        ("FM_002", ("open", "FM_005"), true),
+        ("FM_005", ("accepted", "it is short"), true),
     ] {
         let mut other = summary["findings"]["list"][0]["key"].clone();
         other[key] = value.into();
         let own = json!({ "symptom": "the lease was stolen", "stop": "none", "open": kept });
         project.write(KNOWN, &json!({ "version": 1, "findings": [own, other] }).to_string());
         assert_eq!(project.run(&prevent, 0, &["1 passed"]).contains("they fail in another way"), warns);
+    }
+}
+
+/// A client that gives up at the first error, unless it `is_fixed`.
+fn caller(sim: &mut Sim, request: &'static [u8], is_fixed: bool) {
+    sim.process("server", || async {
+        let listener = TcpListener::bind("0.0.0.0:1").await.unwrap();
+        while let Ok((mut stream, _)) = listener.accept().await {
+            if stream.read(&mut [0]).await.is_ok() {
+                stream.write_all(b"a").await.ok();
+            }
+        }
+    });
+    let call = async move || {
+        let mut stream = TcpStream::connect("server:1").await?;
+        stream.write_all(request).await?;
+        stream.read_exact(&mut [0]).await
+    };
+    sim.client("shop", move || async move {
+        let answer = time::timeout(Duration::from_secs(1), call()).await;
+        assert!(is_fixed || matches!(answer, Ok(Ok(_))), "the call failed");
+    });
+    sim.run();
+}
+
+#[tumult_sim::test(search = "auto", seeds = 2)]
+#[ignore = "it fails on purpose"]
+fn gives_up(sim: &mut Sim) {
+    caller(sim, b"q", false);
+}
+
+/// The call may fail.
+#[tumult_sim::failure_mode(id = "FM_003", fixed = "1.1", symptom = "the call failed", search = "auto", seeds = 2)]
+#[ignore = "other tests run it"]
+fn same_work(x: &mut Experiment<'_>) {
+    caller(x, b"q", true);
+}
+
+/// The same, but the client sends another request.
+#[tumult_sim::failure_mode(id = "FM_004", fixed = "1.1", symptom = "the call failed", search = "auto", seeds = 2)]
+#[ignore = "other tests run it"]
+fn other_work(x: &mut Experiment<'_>) {
+    caller(x, b"z", true);
+}
+
+#[test]
+fn pin_is_stale_if_its_work_is_gone() {
+    let project = Project::new();
+    project.run(&TEST.replace("planted", "gives_up"), 101, &["the call failed"]);
+    let summary: Value = serde_json::from_str(&project.read("out/cargo-tumult/rust-gives_up/summary.json")).unwrap();
+    let token = summary["findings"]["list"][0]["token"].as_str().unwrap();
+    for (mode, warns) in [("fm_003", false), ("fm_004", true)] {
+        project.write(&format!("pins/cargo-tumult/findings__rust__{mode}__repro.txt"), token);
+        let output = project.run(&TEST.replace("planted", &format!("{mode}::prevent")), 0, &["1 passed"]);
+        assert_eq!(output.contains("which no case of the search does any more"), warns, "{output}");
     }
 }
 

@@ -10,6 +10,8 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, START_UP_CYCLE, SimConfig
 
 /// The work of a case whose faults are aimed at none.
 pub(super) const ANY_WORK: &str = "any work";
+/// Stands between the part and the work in the site of a token.
+const SEPARATOR: &str = ": ";
 
 #[derive(Clone, Debug)]
 pub(in crate::search::exhaust) struct Case {
@@ -29,8 +31,14 @@ impl Case {
         if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
             case.part = Part::Startup;
         }
-        case.config.search.site = Some(format!("{}: {}", case.part.name(), case.work));
+        case.config.search.site = Some(format!("{}{SEPARATOR}{}", case.part.name(), case.work));
         case
+    }
+
+    /// Returns the work that a token stores, if its fault is aimed at any.
+    pub(super) fn work_of(token: &Token) -> Option<&str> {
+        let (_part, work) = token.site.as_ref()?.split_once(SEPARATOR)?;
+        (work != ANY_WORK).then_some(work)
     }
 
     /// Returns the case of a token, based on `config`, the settings of the search.

@@ -72,6 +72,13 @@ impl<'a> Survey<'a> {
     /// Restricts a failure mode to its pins, and to the cases of the same part and work. If that work is gone, all cases stay.
     fn near_pins(&self, mut cases: Vec<Case>) -> Vec<Case> {
         let pins = self.search.pinned.iter().filter(|_| self.search.bug.is_some());
+        for (place, work) in pins.clone().filter_map(|(place, token)| Some((place, Case::work_of(token)?))) {
+            if cases.iter().all(|case| case.work != work) {
+                let fix = "restore that work, or remove the pin";
+                let why = || format!("{place} disturbs `{work}`, which no case of the search does any more: {fix}");
+                self.search.state.ledger().miss(Obligation::Pin, place, &why);
+            }
+        }
         let pins: Vec<Case> = pins.map(|(_, token)| Case::of_token(token, &self.search.config)).collect();
         let are_near = |pin: &Case, case: &Case| pin.config.search.site == case.config.search.site;
         if !pins.is_empty() && pins.iter().all(|pin| cases.iter().any(|case| are_near(pin, case))) {
