@@ -13,8 +13,8 @@ use tokio::time::sleep;
 use tumult_sim::process::{program, random_below};
 use tumult_sim::{Bandwidth, Sim};
 
-const CERTIFICATE: &[u8] = include_bytes!("../../../tests/programs/certs/server.cert.pem");
-const KEY: &[u8] = include_bytes!("../../../tests/programs/certs/server.key.pem");
+const CERTIFICATE: &[u8] = include_bytes!("../../../../tests/programs/certs/server.cert.pem");
+const KEY: &[u8] = include_bytes!("../../../../tests/programs/certs/server.key.pem");
 
 #[tokio::main(flavor = "current_thread")]
 async fn serve() -> Result<(), Box<dyn Error>> {
