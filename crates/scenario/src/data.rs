@@ -95,7 +95,9 @@ impl Readers {
     ) -> Option<(Factory, Rc<RefCell<Option<Dumps>>>)> {
         let mut readers = self.0.clone();
         readers.retain(|server, _| chosen(*server));
-        readers.entries().first()?;
+        if readers.is_empty() {
+            return None;
+        }
         let result = Rc::new(RefCell::new(None));
         let shared = Rc::clone(&result);
         let read = move || readers.iter().map(|(server, read)| (*server, read(scope))).collect::<Dumps>();

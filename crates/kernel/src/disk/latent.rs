@@ -338,7 +338,7 @@ impl LatentLayer {
             if let Ok(content) = self.content(id) {
                 content.read_at(sector * SECTOR, &mut bytes);
             }
-            if self.former.entries().len() < FORMER_MAX || self.former.contains_key(&(ino, sector)) {
+            if self.former.len() < FORMER_MAX || self.former.contains_key(&(ino, sector)) {
                 self.former.insert((ino, sector), bytes);
             }
         }

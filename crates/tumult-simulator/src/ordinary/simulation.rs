@@ -191,20 +191,20 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
     }
     // Some libraries only look whether Docker exists, so this is a note. A test that has used a server has done its work,
     // but a command may run many tests.
-    let has_worked = request.is_test && !executables.tested.contacts.entries().is_empty();
+    let has_worked = request.is_test && !executables.tested.contacts.is_empty();
     if executables.tested.unserved_ports.contains(&DOCKER_PORT) && !has_worked {
         let why =
             || format!("it passes although it has not found Docker, so it may skip its work; {INSTEAD_OF_DOCKER}");
         ledger.miss(Obligation::Omissions, "the work that needs Docker", &why);
     }
     let contacts = &executables.tested.contacts;
-    if !contacts.entries().is_empty() {
+    if !contacts.is_empty() {
         ledger.meet(Obligation::Contacts, "", 1);
     }
     // Most suites also have tests that need no server, so the command judges all of them together.
     if request.has_servers() && !request.is_test {
         let why = || "the program never connected to a server; check the variable or the address that it uses".into();
-        ledger.record(Obligation::Check, "--server", !contacts.entries().is_empty(), &why);
+        ledger.record(Obligation::Check, "--server", !contacts.is_empty(), &why);
     }
     for outcome in sim.fault_outcomes() {
         let Some(end) = outcome.healed_at else { continue };

@@ -74,7 +74,7 @@ impl RunView<'_> {
         for n in (0..=end).filter(|n| are_few || slice.has(*n)) {
             if let Some(r) = self.recording.get(n)
                 && r.kind == Kind::Fault
-                && (are_few || lines.entries().len() < FAULT_LINES_MAX)
+                && (are_few || lines.len() < FAULT_LINES_MAX)
                 && let Some(injected) = self.step(r.a, Step::Injected).filter(|injected| *injected <= end)
             {
                 // An effect of the healing, such as a clock that jumps back, does not show the fault.
