@@ -31,7 +31,19 @@ pub enum Mounted {
     /// An empty directory.
     Empty,
     /// A directory that is empty again at each start, like a `tmpfs`.
-    Temporary,
+    Temporary {
+        /// Whether its files can be executed.
+        allows_programs: bool,
+    },
+}
+
+impl Mounted {
+    /// A `tmpfs` with the default options of Docker, which include `noexec`.
+    pub const TEMPORARY: Self = Self::Temporary { allows_programs: false };
+
+    const fn is_temporary(&self) -> bool {
+        matches!(self, Self::Temporary { .. })
+    }
 }
 
 /// The file system of one machine.
@@ -48,7 +60,7 @@ impl Root {
     /// Combines an image with the mounts that each container has, with those of the image, and with `mounts`.
     pub fn new(image: &Arc<Image>, mounts: &[Mount], directory: &str) -> Self {
         let writable = |target: &str, content| Mount { target: target.to_owned(), content, is_read_only: false };
-        let mut all = vec![writable("/", Mounted::Image), writable("/dev/shm", Mounted::Temporary)];
+        let mut all = vec![writable("/", Mounted::Image), writable("/dev/shm", Mounted::TEMPORARY)];
         all.extend(["/dev", "/proc", "/sys"].map(|target| writable(target, Mounted::Empty)));
         let volumes = image.config.volumes.keys().map(|target| writable(target, Mounted::Image));
         for Mount { target, content, is_read_only } in volumes.chain(mounts.iter().cloned()) {
@@ -117,9 +129,9 @@ impl Source for Root {
             Mounted::Image if GENERATED_FILES.contains(&path) => None,
             Mounted::Image => self.image.tree.entry(path),
             Mounted::Real(real) => real_entry(&joined(real, rest)),
-            Mounted::Empty | Mounted::Temporary => None,
+            Mounted::Empty | Mounted::Temporary { .. } => None,
         };
-        let mode = if mount.content == Mounted::Temporary && rest.is_empty() { 0o1777 } else { 0o755 };
+        let mode = if mount.content.is_temporary() && rest.is_empty() { 0o1777 } else { 0o755 };
         // A real directory belongs to the user of the machine, like the files in it.
         let owner = (!matches!(mount.content, Mounted::Real(_))).then_some((0, 0));
         let is_fixed = || self.fixed_paths().any(|fixed| below(path, fixed).is_some());
@@ -136,7 +148,7 @@ impl Source for Root {
                 let entries = joined(real, rest).read_dir().into_iter().flatten().flatten();
                 names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
             }
-            Mounted::Empty | Mounted::Temporary => {}
+            Mounted::Empty | Mounted::Temporary { .. } => {}
         }
         names.into_iter().collect()
     }
@@ -154,11 +166,19 @@ impl RootSource for Root {
         self.mount_of(path).0.is_read_only
     }
 
+    fn forbids_programs(&self, path: &str) -> bool {
+        self.mount_of(path).0.content == Mounted::Temporary { allows_programs: false }
+    }
+
+    fn mount_point(&self, path: &str) -> &str {
+        &self.mount_of(path).0.target
+    }
+
     fn is_temporary(&self, path: &str) -> bool {
-        self.mount_of(path).0.content == Mounted::Temporary && self.entry(path).is_none()
+        self.mount_of(path).0.content.is_temporary() && self.entry(path).is_none()
     }
 
     fn temporary_directories(&self) -> Vec<&str> {
-        self.mounts.iter().filter(|mount| mount.content == Mounted::Temporary).map(|mount| &*mount.target).collect()
+        self.mounts.iter().filter(|mount| mount.content.is_temporary()).map(|mount| &*mount.target).collect()
     }
 }

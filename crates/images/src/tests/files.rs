@@ -101,7 +101,7 @@ fn mounts_hide_the_image_except_in_a_volume() {
     let mounts = [
         mount("/app/modules", Mounted::Image, false),
         mount("/app", Mounted::Real(place.path("source")), true),
-        mount("/var/run/", Mounted::Temporary, false),
+        mount("/var/run/", Mounted::TEMPORARY, false),
         mount("/made/file", Mounted::Real(place.path("source/new")), false),
     ];
     let root = Root::new(&image, &mounts, "work");

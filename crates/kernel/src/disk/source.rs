@@ -21,6 +21,10 @@ pub const GENERATED_FILES: [&str; 4] = ["/etc/hostname", "/etc/hosts", "/etc/mta
 pub trait RootSource: Source + Debug {
     /// Returns whether a path without links or dots lies in a mount that refuses changes.
     fn is_read_only(&self, path: &str) -> bool;
+    /// Returns whether it lies in a mount whose files cannot be executed.
+    fn forbids_programs(&self, path: &str) -> bool;
+    /// Returns the path of the innermost mount in which it lies.
+    fn mount_point(&self, path: &str) -> &str;
     /// Returns the directories that are empty at each start of the machine.
     fn temporary_directories(&self) -> Vec<&str>;
     /// Returns whether a start removes the file at a path in such a directory. It keeps the mounts there.

@@ -55,6 +55,7 @@ pub(crate) fn check_creation(me: &Thread, path: &str) -> Result<(), Errno> {
 /// Checks that the process may remove or replace a name, if it exists.
 pub(crate) fn check_removal(me: &Thread, path: &str) -> Result<(), Errno> {
     let Some((file, parent)) = find(me, path).zip(find(me, &parent_and_name(path).0)) else { return Ok(()) };
+    root::check_unmounted(me, path)?;
     root::check_writable(me, path)?;
     if !allows(me, &parent, libc::W_OK) {
         return Err(Errno(libc::EACCES));

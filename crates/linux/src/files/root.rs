@@ -13,6 +13,7 @@ use tumult_base::{ProcessId, Time, VecMap};
 use tumult_kernel::disk::{Attribute, Disk, Fd, Of, RootSource};
 use tumult_runtime::runtime::{self, Cause, Run};
 
+use super::location::parent_and_name;
 use super::{canonical, imports, names, with_disk};
 use crate::errno::Errno;
 use crate::programs::Programs;
@@ -84,6 +85,30 @@ pub(super) fn has_answer(me: &Thread, path: &str) -> bool {
 pub(crate) fn check_writable(me: &Thread, path: &str) -> Result<(), Errno> {
     let is_read_only = me.machine().files.root.as_ref().is_some_and(|root| root.source.is_read_only(&canonical(path)));
     if is_read_only { Err(Errno(libc::EROFS)) } else { Ok(()) }
+}
+
+/// Returns whether a resolved path lies in a mount with `noexec`.
+pub(crate) fn forbids_programs(me: &Thread, path: &str) -> bool {
+    me.machine().files.root.as_ref().is_some_and(|root| root.source.forbids_programs(&canonical(path)))
+}
+
+/// Fails with EXDEV if a file cannot get a second `name`, because that lies in another mount.
+pub(crate) fn check_link(me: &Thread, file: &str, name: &str) -> Result<(), Errno> {
+    let Some(root) = &me.machine().files.root else { return Ok(()) };
+    let [one, other] = [canonical(file), parent_and_name(name).0].map(|path| root.source.mount_point(&path));
+    if one == other { Ok(()) } else { Err(Errno(libc::EXDEV)) }
+}
+
+/// Fails with EXDEV if a rename leaves its mount.
+pub(crate) fn check_rename(me: &Thread, from: &str, to: &str) -> Result<(), Errno> {
+    check_link(me, &parent_and_name(from).0, to)
+}
+
+/// Fails with EBUSY if a resolved path is that of a mount.
+pub(super) fn check_unmounted(me: &Thread, path: &str) -> Result<(), Errno> {
+    let Some(root) = &me.machine().files.root else { return Ok(()) };
+    let path = canonical(path);
+    if root.source.mount_point(&path) == path { Err(Errno(libc::EBUSY)) } else { Ok(()) }
 }
 
 /// Opens the real file behind a descriptor, if that is an unchanged file of the image with `len` bytes. The run fails if the

@@ -14,7 +14,7 @@ use crate::calls::process::NAME_LEN_MAX;
 use crate::credentials::SetIds;
 use crate::errno::Errno;
 use crate::files::{
-    Directory, FileStatus, Flags, Location, MemoryFile, OpenFile, canonical, imports, names, resolve_path,
+    Directory, FileStatus, Flags, Location, MemoryFile, OpenFile, canonical, imports, names, resolve_path, root,
 };
 use crate::identity::Setting;
 use crate::memory::Ptr;
@@ -166,6 +166,7 @@ fn open_program(me: &Thread, location: Location) -> Result<ProgramFile, Errno> {
     let status = FileStatus::at(me, location.clone(), Last::Followed)?;
     if status.stat().st_mode & libc::S_IFMT != libc::S_IFREG
         || !status.allows(&me.process.credentials.borrow(), libc::X_OK)
+        || matches!(&location, Location::Disk(path) if root::forbids_programs(me, path))
     {
         return Err(Errno(libc::EACCES));
     }

@@ -188,6 +188,40 @@ fn run_that_is_kinder_than_docker_does_not_pass_silently() {
     }
 }
 
+const MOUNTS: &str = r#"
+services:
+  web:
+    image: IMAGES:postgres
+    entrypoint: [sh, -ec, "$SCRIPT"]
+    tmpfs: [/tmp, "/run:exec"]
+    volumes: [/data, ./key:/data/key]
+    restart: "no"
+  after:
+    image: IMAGES:static
+    command: [sleep, "999"]
+    depends_on: {web: {condition: service_completed_successfully}}
+"#;
+
+#[test]
+fn mounts_refuse_what_they_refuse_in_docker() {
+    let file = "title = 'app'\nseeds = 1\ncompose = 'compose.yaml'\ntest.command = 'true'";
+    let project = Project::new("mounts", &[("compose.yaml", MOUNTS), ("app.toml", file), ("key", "")]);
+    let preload = |at: &str| format!("cp /lib/*/libm.so.6 {at}; ! LD_PRELOAD={at}/libm.so.6 env true 2>&1 | grep .");
+    for (script, refusal) in [
+        ("touch /data/a; mv /data/a /data/b; ln /data/b /data/c; mv /data/c /tmp", None),
+        ("touch /a; ln /a /data", Some("cross-device")),
+        ("touch /a; perl -e \"rename q(/a), q(/data/a) or die \\$!\"", Some("cross-device")),
+        ("touch /data/a; mv /data/a /data/key", Some("busy")),
+        ("touch /a; mv /a /data/key", Some("busy")),
+        ("cp /bin/true /run; /run/true", None),
+        ("cp /bin/true /tmp; /tmp/true", Some("Permission denied")),
+        (&preload("/run"), None),
+        (&preload("/dev/shm"), Some("failed to map")),
+    ] {
+        project.run(&format!("SCRIPT='{script}' tumult run app.toml"), refusal.is_some().into(), refusal.as_slice());
+    }
+}
+
 #[test]
 fn built_in_workloads_log_in_to_databases_in_images() {
     let file = "title = 'logins'

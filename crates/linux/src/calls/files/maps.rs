@@ -9,7 +9,7 @@ use tumult_runtime::disk::gate;
 
 use crate::arch::page_size;
 use crate::errno::Errno;
-use crate::files::{Device, MemoryFile, OpenFile, RealFile, Region, anonymous_file, with_disk};
+use crate::files::{Device, MemoryFile, OpenFile, RealFile, Region, anonymous_file, root, with_disk};
 use crate::memory::{Pages, Ptr};
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
@@ -58,6 +58,9 @@ pub(crate) fn mmap(
         Err(Errno(libc::EISDIR)) => return Err(Errno(libc::ENODEV)),
         Err(_) => return Err(Errno(libc::EACCES)),
         Ok(_) => {}
+    }
+    if protection & libc::PROT_EXEC != 0 && file.name().is_some_and(|path| root::forbids_programs(me, &path)) {
+        return Err(Errno(libc::EPERM));
     }
     if let Some(real) = file.unchanged() {
         remove_if_fixed(me, pages, flags);

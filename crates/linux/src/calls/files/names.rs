@@ -13,7 +13,7 @@ use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::files::imports::import_names;
 use crate::files::names::to_real;
-use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path, with_disk};
+use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path, root, with_disk};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 use crate::wait::block_on;
@@ -84,6 +84,7 @@ pub(crate) fn renameat2(
         libc::RENAME_WHITEOUT => return Err(Errno::forces_fallback(libc::EINVAL, "RENAME_WHITEOUT".into())),
         _ => return Err(Errno(libc::EINVAL)),
     };
+    root::check_rename(me, from, to)?;
     permissions::check_removal(me, from)?;
     permissions::check_removal(me, to)?;
     permissions::check_creation(me, to)?;
@@ -124,6 +125,9 @@ pub(crate) fn linkat(
     let file = file.ok_or_else(|| Errno(if exists() { libc::EEXIST } else { libc::ENOENT }))?;
     let open = open.as_deref().and_then(OpenFile::behind);
     permissions::check_creation(me, name)?;
+    if !exists() {
+        root::check_link(me, &file, name)?;
+    }
     let traced = [&file, name].join("\0");
     let link =
         gate::perform_dated(me.process.id, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| match open {

@@ -22,7 +22,8 @@ pub(super) fn mounts(project: &Project, name: &str) -> Result<Vec<Mount>, Proble
         all.push(mount(&volume.target, content, volume.read_only));
     }
     for (target, options) in declared.tmpfs.iter().map(|text| text.split_once(':').unwrap_or((text, ""))) {
-        all.push(mount(target, Mounted::Temporary, options.split(',').any(|option| option == "ro")));
+        let has = |wanted: &str| options.split(',').any(|option| option == wanted);
+        all.push(mount(target, Mounted::Temporary { allows_programs: has("exec") }, has("ro")));
     }
     for (key, grants, files, directory) in [
         ("secrets", &declared.secrets, &project.secrets, "/run/secrets"),
@@ -59,7 +60,7 @@ fn content_of(volume: &Volume) -> Result<Mounted, String> {
     let is_special = source.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir());
     match &*volume.kind {
         "volume" => Ok(if volume.options.nocopy { Mounted::Empty } else { Mounted::Image }),
-        "tmpfs" => Ok(Mounted::Temporary),
+        "tmpfs" => Ok(Mounted::TEMPORARY),
         "bind" if is_special || source.extension().is_some_and(|end| end == "sock") => {
             Err(format!("`{}` is a socket or a device of the host, which a machine cannot reach", source.display()))
         }

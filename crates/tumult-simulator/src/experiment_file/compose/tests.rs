@@ -55,7 +55,7 @@ fn service_becomes_a_machine() {
     assert_eq!((*stop_signal, health.interval, ignored.len()), (Some(3), 60_500_000_000, 0));
     let mounts: Vec<_> =
         mounts.iter().map(|mount| (&*mount.target, mount.content.clone(), mount.is_read_only)).collect();
-    assert_eq!(mounts, [("/app", Mounted::Real("/real".into()), true), ("/run", Mounted::Temporary, false)]);
+    assert_eq!(mounts, [("/app", Mounted::Real("/real".into()), true), ("/run", Mounted::TEMPORARY, false)]);
 }
 
 #[test]
