@@ -129,6 +129,12 @@ pub(crate) fn command_of(process: &Process) -> Option<String> {
     Some(line.trim().to_owned())
 }
 
+/// Returns the name by which an executable was started, or the script or the module of an interpreter.
+pub(crate) fn program_of(process: &Process) -> Option<String> {
+    let line = String::from_utf8_lossy(&process.remote.as_ref()?.command_line()).into_owned();
+    line.split('\0').skip(is_interpreter(process).into()).find(|word| !word.starts_with('-')).map(str::to_owned)
+}
+
 /// A wait of a test's own thread that lasts long, but has an end. The test does not hang meanwhile.
 pub(crate) struct LongWait;
 

@@ -100,7 +100,7 @@ impl Programs {
         if at == 0 {
             return what.to_owned();
         }
-        let next = self.numbers.borrow().entries().len() + 1;
+        let next = self.numbers.borrow().len() + 1;
         let number = *self.numbers.borrow_mut().get_or_insert(at, next);
         let by = self.holder(thread, stack).map_or_else(String::new, |holder| format!("{HELD_BY}{holder}"));
         format!("{what}, number {number}{by}")
@@ -121,6 +121,10 @@ impl Programs {
         let line = taken.and_then(|taken| Locator::new().user_line(&taken.stack));
         Some(line.map_or_else(|| name.clone(), |line| format!("{name}, which took it at {line}")))
     }
+}
+
+fn is_running(process: &Process) -> bool {
+    process.family.status().or(process.family.coming_status()).is_none()
 }
 
 impl runtime::UnmodifiedPrograms for Programs {
@@ -187,7 +191,7 @@ impl runtime::UnmodifiedPrograms for Programs {
     }
 
     fn children(&self, machine: ProcessId) -> Vec<(i32, String)> {
-        let is_child = |p: &Process| !p.is_first() && p.family.status().or(p.family.coming_status()).is_none();
+        let is_child = |p: &Process| !p.is_first() && is_running(p);
         let children = self.machine(machine).map_or_else(Vec::new, |machine| machine.select(&is_child));
         children.iter().filter_map(|child| Some((child.pid(), inspection::command_of(child)?))).collect()
     }
@@ -196,6 +200,11 @@ impl runtime::UnmodifiedPrograms for Programs {
         if let Some(child) = self.machine(machine).and_then(|machine| machine.process(pid)) {
             signals::post(&child, signal, signals::Origin::SIMULATION);
         }
+    }
+
+    fn running(&self, machine: ProcessId) -> Vec<String> {
+        let processes = self.machine(machine).map_or_else(Vec::new, |machine| machine.select(&is_running));
+        processes.iter().filter_map(|process| inspection::program_of(process)).collect()
     }
 
     fn interrupt(&self, machine: ProcessId) {

@@ -83,6 +83,8 @@ pub trait UnmodifiedPrograms: Any {
     fn children(&self, machine: ProcessId) -> Vec<(i32, String)>;
     /// Sends the signal with this number to one of these processes.
     fn signal_child(&self, machine: ProcessId, pid: i32, signal: i32);
+    /// Returns the program of each living process of a machine. For an interpreter, that is its script or its module.
+    fn running(&self, machine: ProcessId) -> Vec<String>;
     /// Sends `SIGINT` to the first process of a machine.
     fn interrupt(&self, machine: ProcessId);
     /// Returns the ID of the kernel thread that belongs to the main thread of a machine.

@@ -83,10 +83,14 @@ fn record_long_outage(ledger: &mut Ledger, definition: &Definition, sim: &Sim) {
 fn record_runners(ledger: &mut Ledger, definition: &Definition, sim: &Sim) {
     for machine in &definition.machines {
         let command = machine.command.0.split_first();
-        if command.is_some_and(|(program, arguments)| plain_test::is_runner(program.as_ref(), arguments)) {
-            for name in &machine.name.0 {
-                ledger.record(Obligation::Check, &format!("machine {name}"), !sim.is_running(sim.process_named(name)), &|| {
-                    format!("the run ends before the machine {name}, so its result is lost; declare it in the table `test`")
+        let is_runner = command.is_some_and(|(program, arguments)| plain_test::is_runner(program.as_ref(), arguments));
+        for name in &machine.name.0 {
+            let process = sim.process_named(name);
+            if is_runner || plain_test::has_running_runner(sim, process) {
+                ledger.record(Obligation::Check, &format!("machine {name}"), !sim.is_running(process), &|| {
+                    format!(
+                        "the run ends before the machine {name}, so its result is lost; declare it in the table `test`"
+                    )
                 });
             }
         }

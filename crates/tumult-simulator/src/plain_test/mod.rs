@@ -8,7 +8,7 @@ use std::path::Path;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{FAILED_TEST, PLAIN_TEST, PlainTestSettings};
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
-use tumult_sim::{Cause, Failure, Sim};
+use tumult_sim::{Cause, Failure, Process, Sim};
 
 /// The lines with which std and the test harness continue after the message of a panic.
 const AFTER_MESSAGE: [&str; 6] =
@@ -30,6 +30,12 @@ pub(crate) fn note_runner(sim: &Sim, program: &Path, arguments: &[String], optio
 /// Returns whether a command line starts a known test runner or load generator, whose exit status is its result.
 pub(crate) fn is_runner(program: &Path, arguments: &[String]) -> bool {
     is_pytest(program, arguments) || OTHER_RUNNERS.iter().any(|name| program.ends_with(name))
+}
+
+/// Returns whether such a program is running on a machine, where a script or an entry point may have started it.
+pub(crate) fn has_running_runner(sim: &Sim, machine: Process) -> bool {
+    let programs = sim.inner().programs.borrow();
+    programs.iter().flat_map(|all| all.running(machine)).any(|program| is_runner(program.as_ref(), &[]))
 }
 
 fn is_pytest(program: &Path, arguments: &[String]) -> bool {

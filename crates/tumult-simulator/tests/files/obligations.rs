@@ -160,6 +160,31 @@ fn load_generator_that_outlasts_the_run_is_reported() {
 }
 
 #[test]
+fn load_generator_behind_a_script_is_reported() {
+    let folder = format!("{}/runners", env!("CARGO_TARGET_TMPDIR"));
+    fs::create_dir_all(&folder).unwrap();
+    fs::copy("/bin/sh", format!("{folder}/k6")).unwrap();
+    for name in ["locust", "server"] {
+        fs::write(format!("{folder}/{name}"), "#!/bin/sh\nsleep $1; true").unwrap();
+        fs::set_permissions(format!("{folder}/{name}"), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    for (script, warns) in [
+        (r#"exec k6 -c "sleep 999; true""#, true),
+        ("locust 999; true", true),
+        ("cd $RUNNERS; sh -e ./locust 999; true", true),
+        ("locust 1; sleep 999", false),
+        ("tail -f $RUNNERS/locust; sleep 999", false),
+        ("server 999; true", false),
+    ] {
+        let other = format!(
+            "command = ['sh', '-c', 'PATH={folder}:$PATH; {script}']\nenv.RUNNERS = '{folder}'\nread_only = ['{folder}']"
+        );
+        let ran = run("script.toml", file(&format!("seeds = 1\n{PHASES}"), &other), &[]);
+        assert!(ran.code == 0 && ran.report.contains("ends before the machine other") == warns, "{}", ran.report);
+    }
+}
+
+#[test]
 fn built_in_clients_log_in_with_the_password_of_their_server() {
     let file = |options: &str| {
         let text = format!(
