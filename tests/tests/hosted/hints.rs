@@ -185,6 +185,15 @@ fn random_decisions_get_no_hint_unless_the_failure_is_known_to_need_them() {
 }
 
 #[test]
+fn thread_that_uses_the_statics_of_the_test_is_named() {
+    let main: fn() = || thread::spawn(|| panic!("always")).join().unwrap();
+    let inside = move || program(Box::new(main));
+    assert!(hints("inside", |sim| _ = sim.client("client", inside())).contains("uses the statics of the test"));
+    assert_eq!(hints("shared", |sim| _ = sim.client("client", inside().shares_statics())), "");
+    assert_eq!(hints("captured", |sim| _ = sim.client("client", program(main))), "");
+}
+
+#[test]
 fn refusal_follows_how_if_the_server_has_become_ready_all_the_same() {
     let is_hint_first = |delay: Duration| {
         let report = report(Search::new("start-up"), |sim| {

@@ -59,6 +59,8 @@ pub enum Hint {
     },
     /// Bits have flipped in the payload of a datagram for the process.
     CorruptedDatagram,
+    /// A process with its own statics has started a thread from code that uses those of the test.
+    StaticsOfTest,
 }
 
 /// A hint with its last occurrence.
@@ -157,6 +159,12 @@ impl Entry {
                 format!("a datagram for {process} had flipped bits: `corrupt` bypasses the UDP checksum"),
                 "real checksums catch most such damage, so remove the fault if you rely on them; \
                  `sim.draw_faults(profile.weight(FaultKind::Corrupt, 0), …)` never draws it"
+                    .into(),
+            ),
+            Hint::StaticsOfTest => (
+                format!("{process} started a thread from code that uses the statics of the test, which can make it hang"),
+                "its closure reaches that code through a function pointer or trait object inside another value; capture \
+                 the pointer itself, or call `shares_statics()`"
                     .into(),
             ),
             Hint::DiskLimit => (

@@ -120,6 +120,11 @@ impl Image {
         area::distance_of(address) == self.distance
     }
 
+    /// Returns whether a function belongs to the original, and so uses its statics.
+    pub fn is_of_original(&self, function: usize) -> bool {
+        self.area.executable.is_code_or_methods(function)
+    }
+
     /// Converts the address of a static in the original to that in this image.
     pub fn at<T>(&self, original: *const T) -> *const T {
         original.wrapping_byte_add(self.distance)

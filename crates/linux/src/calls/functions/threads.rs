@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use libc::{clockid_t, pthread_attr_t, pthread_t, sched_param};
 use tumult_interpose::{Real, StartRoutine, in_original, real};
+use tumult_kernel::trace::Hint;
+use tumult_runtime::runtime;
 
 use super::machine::write_whole_affinity;
 use crate::calls::entry::counted;
@@ -36,6 +38,9 @@ pub(in crate::calls) unsafe fn pthread_create(
 ) -> c_int {
     let me = me().expect("only simulated threads have these hooks");
     me.record_call(c"pthread_create");
+    if me.process.statics().is_some_and(|statics| statics.image.is_of_original(start as usize)) {
+        runtime::with(|w| w.core.trace.hint(w.core.now, me.process.id, Hint::StaticsOfTest));
+    }
     let create = || spawn(me, Ptr::from_raw(into), Ptr::from_raw(attributes), Box::new(move || start(argument)));
     counted(me, create).map_or_else(|error| error.0, |()| 0)
 }
