@@ -140,7 +140,7 @@ impl Merged<'_> {
         let mut problems = table::problems(failed, unfinished);
         problems.extend((!self.missing.is_empty()).then(|| "results are missing".to_owned()));
         let skipped = self.tests.iter().filter(|test| test.is_skipped()).count();
-        problems.extend((skipped > 0).then(|| format!("{skipped} not supported or without requests")));
+        problems.extend((skipped > 0).then(|| format!("{skipped} skipped, not supported or without requests")));
         let verdict = if problems.is_empty() { "all passed".to_owned() } else { problems.join(", ") };
         let (tests, machines) = (count(self.tests.len() as u64, "test"), count(self.machines as u64, "machine"));
         line(format_args!("{tests} with {} on {machines}: {verdict}", count(self.seeds, "seed")))

@@ -136,8 +136,10 @@ fn both_names_of_a_test_fail_and_only_one_runs_it() {
         let mut command = Command::new(std::env::current_exe().unwrap());
         command.args(arguments.split(' ')).arg("--ignored").env_remove("NEXTEST_RUN_ID");
         command.env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
-        let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        let output = command.output().unwrap();
+        let [text, notes] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
         assert!(text.contains(result) && text.matches("if the bug is fixed").count() == runs, "{arguments}: {text}");
+        assert_eq!(notes.contains("fm_4393::repro is skipped"), runs == 0, "{arguments}: {notes}");
     }
 }
 

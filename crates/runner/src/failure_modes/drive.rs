@@ -1,5 +1,7 @@
 //! Runs the tests of failure modes.
 
+use std::io::Write as _;
+
 use super::{FailureMode, ModeOptions, harness, rules};
 use crate::search::{Check, Claim, Found, Mode, Name, Owner, PassedRun, Session, Status, Subject, Symptoms, TestKind};
 use tumult_base::OrPanic as _;
@@ -73,7 +75,11 @@ fn run_test_of(mode: &'static FailureMode, options: ModeOptions, kind: TestKind,
 pub fn run_mode_alias(mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
     #[expect(clippy::disallowed_methods, reason = "no simulation is running")]
     let arguments: Vec<String> = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned()).collect();
-    if !harness::skips(&arguments, &mode.subject(kind).path) {
+    let first = mode.subject(kind).path;
+    if harness::skips(&arguments, &first) {
+        // The harness prints `ok`, and would hide captured output.
+        let _ = writeln!(std::io::stderr(), "note: {first} is skipped, also under its other name");
+    } else {
         run_under(Name::Second, mode, options, kind);
     }
 }

@@ -29,7 +29,7 @@ use tumult_base::judge::Obligation;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::plain_test::TestFailure;
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
 use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
 
@@ -114,7 +114,7 @@ impl Search {
         if let Some(folder) = &self.debugs {
             self.debug(&runner, folder);
         }
-        runner.stops_at_failure = true;
+        (runner.stops_at_failure, runner.passes_over_unsupported) = (true, !self.bounds.is_exhaustive());
         let _ticker = self.start_ticker();
         let begun = Instant::now();
         let mut found = match self.replay_pinned(&runner) {
@@ -270,9 +270,11 @@ impl Search {
         let failing = |(position, (case, b)): (usize, &(u64, RunDigest))| {
             b.failure.clone().map(|failure| (b.case(*case, position as u64, runner), failure))
         };
-        let failed = if let Some((case, failure)) = digests.iter().enumerate().find_map(failing) {
+        // A skip must not hide the failure of a later run.
+        let first = digests.iter().enumerate().filter_map(failing).min_by_key(|(_, failure)| failure.is_unsupported());
+        let failed = if let Some((case, failure)) = first {
             // A test that will be skipped announces no failure, and needs no report.
-            let diagnosed = if let Cause::Unsupported { .. } = failure.cause {
+            let diagnosed = if failure.is_unsupported() {
                 Box::new(Failed::unreported(case.number, case.config.seed, *failure))
             } else {
                 self.state.note_failure(&self.subject, &case.config, &failure);
@@ -346,7 +348,8 @@ impl Search {
     fn explore(&self, runner: &Runner<'_>, starts: &Starts<'_>, portfolio: &mut Portfolio) -> Vec<(u64, RunDigest)> {
         let mut digests: Vec<(u64, RunDigest)> = vec![];
         let all = self.cases.len();
-        while (digests.len() as u64) < all && digests.last().is_none_or(|(_, b)| b.failure.is_none()) {
+        let may_continue = |(_, last): &(u64, RunDigest)| last.failure.as_ref().is_none_or(|it| it.is_unsupported());
+        while (digests.len() as u64) < all && digests.last().is_none_or(may_continue) {
             let from = digests.len() as u64;
             let generation = from..all.min(from + generation_len(from));
             let keep = |config: &SimConfig, mut outcome: RunOutcome| {

@@ -25,6 +25,7 @@ use super::worker::SearchPosition;
 use crate::protocols;
 use tumult_base::{OrderBy, Seed};
 use tumult_interpose::ReusableThread;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
 /// Maximum number of threads that make runs, whatever the user asks for.
@@ -47,6 +48,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) deadline: Option<Instant>,
     /// Whether cases after a failed one are skipped.
     pub(crate) stops_at_failure: bool,
+    /// Whether they still run if the platform does not support that one.
+    pub(super) passes_over_unsupported: bool,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
     /// Judges the disturbed runs of an ordinary test.
@@ -79,6 +82,7 @@ impl<'a> Runner<'a> {
             jobs,
             deadline: None,
             stops_at_failure: false,
+            passes_over_unsupported: false,
             symptoms: None,
             comparison: None,
             races: Some(Arc::default()),
@@ -102,6 +106,7 @@ impl<'a> Runner<'a> {
             jobs: self.jobs,
             deadline: None,
             stops_at_failure: self.stops_at_failure,
+            passes_over_unsupported: self.passes_over_unsupported,
             symptoms: self.symptoms,
             comparison: self.comparison.clone(),
             races: self.races.clone(),
@@ -220,7 +225,8 @@ impl<'a> Runner<'a> {
                     Some(other) => outcome = self.run_one(&other, other.record, Padding::NONE),
                     None => self.revise(&run.config, &mut outcome),
                 }
-                if self.stops_at_failure && outcome.failure.is_some() {
+                let counts = |failure: &Failure| !(self.passes_over_unsupported && failure.is_unsupported());
+                if self.stops_at_failure && outcome.failure.as_ref().is_some_and(counts) {
                     failed.fetch_min(run.number, Ordering::Relaxed);
                 }
                 kept.push((run.number, run.case, keep(&run.config, outcome)));
@@ -273,7 +279,10 @@ impl std::fmt::Debug for Runner<'_> {
 mod tests {
     use super::*;
     use crate::search::seeds::{Cases, Shard};
+    use crate::search::{Check, Search};
     use std::thread;
+    use tumult_runtime::runtime::Cause;
+    use tumult_scenario::sim::SimInternals as _;
 
     fn cases(total: u64) -> Cases {
         Cases::Numbered { test: "runner".into(), total, shard: Shard::WHOLE }
@@ -326,6 +335,21 @@ mod tests {
         runner.stops_at_failure = true;
         let kept = run(&runner, &cases(100), |outcome| outcome.failure.is_some());
         assert_eq!(kept, [(0, false), (1, false), (2, true)]);
+    }
+
+    #[test]
+    fn unsupported_run_does_not_hide_a_later_failure() {
+        for is_portfolio in [false, true] {
+            let search = |failing: u64| {
+                Search::new("runner").seeds(20).portfolio(is_portfolio).check(Check::Off).run(|sim| {
+                    assert!(sim.seed() != seed_of(failing), "it is planted");
+                    sim.inner().fail(Cause::Unsupported { message: "it needs an executable".into() }, None);
+                    sim.run();
+                })
+            };
+            assert!(search(9).failure().unwrap().to_string().contains("it is planted"));
+            assert!(search(99).failure().unwrap().is_unsupported());
+        }
     }
 
     #[test]

@@ -253,6 +253,9 @@ pub trait FailureInternals {
 
     /// Returns whether the run failed because its tasks make no progress. The failure then lists them.
     fn is_hang(&self) -> bool;
+
+    /// Returns whether the run needs something that this platform lacks. Other runs of its test may not.
+    fn is_unsupported(&self) -> bool;
 }
 
 impl FailureInternals for Failure {
@@ -314,6 +317,10 @@ impl FailureInternals for Failure {
 
     fn is_hang(&self) -> bool {
         matches!(self.cause, Cause::Deadlock { .. } | Cause::Stall { .. } | Cause::TimeLimit { .. })
+    }
+
+    fn is_unsupported(&self) -> bool {
+        matches!(self.cause, Cause::Unsupported { .. })
     }
 }
 

@@ -142,7 +142,7 @@ impl Shrinker<'_> {
             };
             let ends = runner.run_each(numbers, &case, &|_, outcome| (cutoff.has_stopped(&outcome), outcome.failure));
             self.replays += ends.len() as u64;
-            // The runner stops at a failure, so only the last run can have failed.
+            // The runner stops at a failure, so only the last run can have this one.
             let Some((n, (was_stopped, Some(failure)))) = ends.last() else { return false };
             if !was_stopped && failure.signature() == self.signature {
                 self.best = config(*n);
