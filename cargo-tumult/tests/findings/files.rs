@@ -52,6 +52,46 @@ fn finding_is_kept_fixed_and_confirmed() {
     assert!(!project.has("fm_002_late.toml") && !project.has("tumult-regressions/experiment__fm_002__repro.txt"));
 }
 
+/// After every second note, rewrites the one before it.
+const COMPACTION: &str = r#"EVERY, paths = 2, []
+
+def compact(path):
+    text = handle(b"GET", path, b"")[1]
+    draft = path
+    file = posix.open(draft, posix.O_WRONLY | posix.O_CREAT | posix.O_TRUNC)
+    posix.write(file, text)
+    posix.sync()
+    posix.rename(draft, path)
+    posix.sync()
+
+def handle("#;
+
+#[test]
+fn fixed_failure_mode_warns_if_its_compaction_no_longer_happens() {
+    let project = Project::new();
+    project.edit("notes.py", "def handle(", COMPACTION);
+    let put = "posix.sync(); paths.append(path)\n        if len(paths) % EVERY == 0:\n            compact(paths[-2])";
+    project.edit("notes.py", "if DURABLE:\n            posix.sync()", put);
+    let found = project.run(SEARCH, 1, &["2 new failure modes"]);
+    assert!(found.contains("web crashes") && !found.contains("loses power"));
+    let [lost, partial] = ids(&found)[..] else { panic!("expected two findings") };
+    project.run(&format!("tumult accept {partial} --reason 'clients retry'"), 0, &[]);
+    project.run(&format!("tumult new FM_001 '{NAME}' --from {lost}"), 0, &[MODE]);
+
+    project.edit(MODE, "open = true", "fixed = '1.1'");
+    let run = format!("tumult run --strict {MODE}");
+    project.run(&run, 1, &["LOST_EFFECT"]);
+    project.edit("notes.py", "EVERY, paths = 2,", "EVERY, paths = 1000,");
+    project.run(&run, 1, &["which the workload no longer causes", "stale-pins"]);
+    project.edit("notes.py", "EVERY, paths = 1000,", "EVERY, paths = 2,");
+    project.edit("notes.py", "draft = path", "draft = b'draft'");
+    project.run(&run, 0, &["fixed (1.1)"]);
+
+    project.edit("notes.py", "draft = b'draft'", "draft = path");
+    project.edit("tumult-regressions/experiment__notes.findings.json", "\"kill\"", "\"power-loss\"");
+    project.run(SEARCH, 1, &["it was accepted (clients retry) only for a harsher way"]);
+}
+
 #[test]
 fn failure_of_a_seed_is_kept_and_confirmed_with_a_patch_and_a_build() {
     let project = Project::new();

@@ -12,7 +12,7 @@ use super::memory::Memory;
 use super::nodes::{Kind, NodeId};
 use super::survivors::Fates;
 use super::{Disk, DiskModel, Lost};
-use tumult_base::OrderBy;
+use tumult_base::{OrderBy, Time};
 
 /// The pending parts of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,8 @@ pub struct PendingParts {
     pub has_dropped_history: bool,
     /// Whether the loss of a name also loses all later ones.
     pub has_ordered_names: bool,
+    /// The time of the latest of the operations that rename, remove or shorten a file.
+    pub last_rewrite: Option<Time>,
 }
 
 impl PendingParts {
@@ -139,9 +141,12 @@ impl Disk {
         let memory = self.device().below();
         let operations = memory.operations();
         let (states, has_all_states) = memory.states(&operations, states_max as usize);
-        let operations = operations.iter().map(Operation::summary).collect();
+        let edits = operations.iter().filter_map(|operation| Some(operation.edit?.change()));
+        let truncations = edits.filter(|change| change.len_after < change.len_before).map(|change| change.at);
+        let moves = memory.names.changes().iter().filter(|change| change.from.is_some()).map(|change| change.at);
         PendingParts {
-            operations,
+            operations: operations.iter().map(Operation::summary).collect(),
+            last_rewrite: truncations.chain(moves).max(),
             states,
             has_all_states,
             has_dropped_history: memory.has_dropped_history,

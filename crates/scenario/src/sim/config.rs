@@ -48,6 +48,17 @@ pub struct SimConfig {
     pub search: SearchOptions,
 }
 
+/// The place of a fault of `search = "auto"`, by which a pin finds similar cases in changed code.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultSite {
+    /// The name of the part of that search.
+    pub part: String,
+    /// The work that the fault disturbs.
+    pub work: String,
+    /// Whether it is a crash while the workload's renaming, removal or truncation of a file is not yet durable.
+    pub follows_rewrite: bool,
+}
+
 /// Options that a search sets for a run, in addition to its settings; not part of the public API.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is set by another search")]
@@ -89,8 +100,8 @@ pub struct SearchOptions {
     pub staging: Option<Box<crate::races::Staging>>,
     /// Whether the run has only its declared faults.
     pub skips_random_faults: bool,
-    /// Set if the run belongs to `search = "auto"`: the part of that search, and the work that its fault disturbs.
-    pub site: Option<String>,
+    /// Set if the run belongs to `search = "auto"`.
+    pub site: Option<FaultSite>,
     /// Set if the run is compared with an undisturbed one.
     pub audit: Option<crate::audit::Audit>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.

@@ -79,7 +79,7 @@ use tumult_runtime::runtime::{Factory, Guard, Locator, Run};
 
 pub use audit::AuditState;
 pub use common_past::common_past;
-pub use config::{SearchOptions, SimConfig, SourceLines};
+pub use config::{FaultSite, SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
 pub(crate) use extras::ExtraProcesses;
 pub use faults::{DRAWN, PlannedFaultInternals, since_start_up};

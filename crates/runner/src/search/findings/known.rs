@@ -122,9 +122,13 @@ impl Known {
         self.entries.iter().find(|entry| entry.key().covers(key))?.standing()
     }
 
-    /// Returns the ID under which a finding was kept, if that failure mode is no longer open.
-    pub(super) fn former_mode(&self, key: &Key) -> Option<&str> {
-        self.lapsed.iter().find(|entry| entry.key().covers(key))?.open.as_deref()
+    /// Says why a finding is new although the file has an entry for it.
+    pub(super) fn why_new(&self, key: &Key) -> Option<String> {
+        if let Some(id) = self.lapsed.iter().find(|entry| entry.key().covers(key)).and_then(|it| it.open.as_ref()) {
+            return Some(format!("it was kept as {id}, which is no longer an open failure mode"));
+        }
+        let harsher = self.entries.iter().find(|entry| Key { stop: key.stop, ..entry.key() }.covers(key))?;
+        Some(format!("it was {} only for a harsher way to stop a machine than in this run", harsher.standing()?))
     }
 
     /// Records that a finding is kept as the failure mode `id`.

@@ -22,8 +22,8 @@ impl Findings {
             return None;
         }
         for finding in self.list.iter_mut().filter(|it| it.standing == Standing::New) {
-            if let Some(id) = search.known.former_mode(&finding.key) {
-                finding.story.insert(0, format!("it was kept as {id}, which is no longer an open failure mode"));
+            if let Some(why) = search.known.why_new(&finding.key) {
+                finding.story.insert(0, why);
             }
         }
         self.next_steps = self.commands(&search.subject);

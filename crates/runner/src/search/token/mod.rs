@@ -32,7 +32,7 @@ use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
 use tumult_scenario::audit::Audit;
 use tumult_scenario::fault::{Plan, Style};
-use tumult_scenario::sim::{SearchOptions, SimConfig};
+use tumult_scenario::sim::{FaultSite, SearchOptions, SimConfig};
 
 pub(crate) use files::FileHashes;
 
@@ -60,6 +60,11 @@ const MUST_PASS: u64 = 25;
 const SITE: u64 = 26;
 const AUDIT: u64 = 27;
 const ARCHITECTURE: u64 = 28;
+/// An empty section after that of the site, which marks a crash that follows a rewrite.
+const FOLLOWS_REWRITE: u64 = 29;
+
+/// Stands between the part and the work in the section of the site.
+const SEPARATOR: &str = ": ";
 
 /// The architecture of a token without that section.
 const USUAL_ARCHITECTURE: &str = "x86_64";
@@ -92,7 +97,7 @@ pub(crate) struct Token {
     /// Whether a plain test must pass despite the faults of a search.
     pub(crate) must_pass: bool,
     /// The place of its fault, if the search `auto` has made the run.
-    pub(crate) site: Option<String>,
+    pub(crate) site: Option<FaultSite>,
     /// Set if the run is compared with an undisturbed one.
     pub(crate) audit: Option<Audit>,
     /// The trace hash of the run from which the token was made.
@@ -274,7 +279,8 @@ impl fmt::Display for Token {
             (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
             (REALISM, self.realism.map(|it| it.to_string().into_bytes())),
             (MUST_PASS, self.must_pass.then(Vec::new)),
-            (SITE, self.site.clone().map(String::into_bytes)),
+            (SITE, self.site.as_ref().map(|it| format!("{}{SEPARATOR}{}", it.part, it.work).into_bytes())),
+            (FOLLOWS_REWRITE, self.site.as_ref().filter(|it| it.follows_rewrite).map(|_| vec![])),
             (AUDIT, self.audit.map(|it| postcard::to_allocvec(&it).expect("it is serializable"))),
             (ARCHITECTURE, (self.architecture != USUAL_ARCHITECTURE).then(|| self.architecture.clone().into_bytes())),
         ] {
@@ -374,7 +380,11 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             REALISM => token.realism = Some(std::str::from_utf8(bytes).ok()?.parse().ok()?),
             KEEPS_START_UP => token.keeps_start_up = true,
             MUST_PASS => token.must_pass = true,
-            SITE => token.site = Some(std::str::from_utf8(bytes).ok()?.to_owned()),
+            SITE => {
+                let (part, work) = std::str::from_utf8(bytes).ok()?.split_once(SEPARATOR).unwrap_or_default();
+                token.site = Some(FaultSite { part: part.into(), work: work.into(), follows_rewrite: false });
+            }
+            FOLLOWS_REWRITE => token.site.as_mut()?.follows_rewrite = true,
             AUDIT => token.audit = Some(postcard::from_bytes(bytes).ok()?),
             ARCHITECTURE => std::str::from_utf8(bytes).ok()?.clone_into(&mut token.architecture),
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {

@@ -40,6 +40,7 @@ fn token_round_trips_through_text() {
         disk: Some(DiskModel::Ext4),
         realism: Some(tumult_kernel::Realism::Typical),
         keeps_start_up: true,
+        site: Some(FaultSite { part: "a b".into(), work: "c: d".into(), follows_rewrite: true }),
         ..token()
     };
     for t in [token(), full] {

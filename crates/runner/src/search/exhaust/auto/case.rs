@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
+use super::crashes::Crash;
 use crate::search::findings::{Finding, Part, Stop};
 use crate::search::token::Token;
-use tumult_kernel::disk::PendingParts;
 use tumult_scenario::fault::{PlannedFault, What};
-use tumult_scenario::sim::{PlannedFaultInternals as _, START_UP_CYCLE, SimConfig};
+use tumult_scenario::sim::{FaultSite, PlannedFaultInternals as _, START_UP_CYCLE, SimConfig};
 
 /// The work of a case whose faults are aimed at none.
 pub(super) const ANY_WORK: &str = "any work";
-/// Stands between the part and the work in the site of a token.
-const SEPARATOR: &str = ": ";
 
 #[derive(Clone, Debug)]
 pub(in crate::search::exhaust) struct Case {
@@ -21,24 +19,19 @@ pub(in crate::search::exhaust) struct Case {
     /// Its fault, in words that follow "if".
     pub(super) condition: String,
     pub(super) config: SimConfig,
-    /// The unsynced changes, if it is a crash point.
-    pub(super) pending: Option<Arc<PendingParts>>,
+    /// Set if it is a crash point.
+    pub(super) crash: Option<Arc<Crash>>,
 }
 
 impl Case {
     pub(in crate::search::exhaust) fn new(part: Part, work: String, condition: String, config: SimConfig) -> Self {
-        let mut case = Self { part, work, condition, config, pending: None };
+        let mut case = Self { part, work, condition, config, crash: None };
         if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
             case.part = Part::Startup;
         }
-        case.config.search.site = Some(format!("{}{SEPARATOR}{}", case.part.name(), case.work));
+        let (part, work) = (case.part.name().to_owned(), case.work.clone());
+        case.config.search.site = Some(FaultSite { part, work, follows_rewrite: false });
         case
-    }
-
-    /// Returns the work that a token stores, if its fault is aimed at any.
-    pub(super) fn work_of(token: &Token) -> Option<&str> {
-        let (_part, work) = token.site.as_ref()?.split_once(SEPARATOR)?;
-        (work != ANY_WORK).then_some(work)
     }
 
     /// Returns the case of a token, based on `config`, the settings of the search.
@@ -49,7 +42,7 @@ impl Case {
             work: ANY_WORK.into(),
             condition: "the pinned run is repeated".into(),
             config,
-            pending: None,
+            crash: None,
         }
     }
 

@@ -9,6 +9,7 @@ use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
 use tumult_base::{OrderBy, Time};
+use tumult_kernel::disk::{Lost, PendingParts};
 use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
@@ -19,6 +20,22 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 const FIRST_POINTS: usize = 8;
 /// Maximum number of points of one piece of work.
 const POINTS_MAX: usize = 512;
+
+/// The facts that the cases of one crash point share.
+#[derive(Debug)]
+pub(super) struct Crash {
+    pub(super) pending: PendingParts,
+    machine: String,
+    occasion: String,
+}
+
+impl Crash {
+    /// Returns the condition of the case that loses these parts.
+    pub(super) fn condition(&self, lost: &Lost) -> String {
+        let fate = if lost.is_empty() { "crashes" } else { "loses power" };
+        format!("{} {fate} {}", self.machine, self.occasion)
+    }
+}
 
 /// Returns the cases at the `points` of each distinct piece of work. A few of each come before many of any.
 pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
@@ -80,13 +97,14 @@ fn occasion(survey: &Survey<'_>, (process, work): &(u32, String), at: Time) -> S
 
 /// Returns a case for each state of a point, with its turn. The loss of nothing and the first loss share the first turn.
 fn at_point(survey: &Survey<'_>, point: &Point, work: &str, occasion: String) -> impl Iterator<Item = (usize, Case)> {
-    let (run, pending) = (survey.run, Arc::new(point.at.pending.clone()));
-    point.at.pending.states.iter().enumerate().map(move |(index, lost)| {
-        let config = point.config_of((survey.config, run.executables.ready_at), &run.process_names, lost.clone());
-        let fate = if lost.is_empty() { "crashes" } else { "loses power" };
-        let condition = format!("{} {fate} {occasion}", survey.name(point.at.process));
-        let case = Case::new(Part::CrashPoints, work.to_owned(), condition, config);
-        (if lost.is_empty() { 0 } else { index }, Case { pending: Some(Arc::clone(&pending)), ..case })
+    let (pending, ready_at) = (&point.at.pending, survey.run.executables.ready_at);
+    let crash = Arc::new(Crash { pending: pending.clone(), machine: survey.name(point.at.process), occasion });
+    let follows_rewrite = !point.is_of_start_up && pending.last_rewrite > Some(ready_at);
+    pending.states.iter().enumerate().map(move |(index, lost)| {
+        let config = point.config_of((survey.config, ready_at), &survey.run.process_names, lost.clone());
+        let mut case = Case::new(Part::CrashPoints, work.to_owned(), crash.condition(lost), config);
+        case.config.search.site.as_mut().expect("a new case has one").follows_rewrite = follows_rewrite;
+        (if lost.is_empty() { 0 } else { index }, Case { crash: Some(Arc::clone(&crash)), ..case })
     })
 }
 

@@ -1,13 +1,14 @@
 //! `search = "auto"`: divides its time among the other searches, and lists the distinct failure modes.
 //!
 //! Each search derives its cases from the `survey` of one undisturbed run. `crashes` and `random` choose those of the searches
-//! that have too many. The `schedule` decides whose turn it is, `trial` turns the run of a `case` into findings, and `story`
-//! explains them.
+//! that have too many, and `pins` those of a failure mode. The `schedule` decides whose turn it is, `trial` turns the run of a
+//! `case` into findings, and `story` explains them.
 //!
 //! *Must never* fail for a fault that the test has ruled out, or for a difference that more time would have removed.
 
 mod case;
 mod crashes;
+mod pins;
 mod random;
 mod schedule;
 mod story;
@@ -37,7 +38,7 @@ use tumult_base::judge::Obligation;
 use tumult_base::{VecMap, counted};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
-use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig};
+use tumult_scenario::sim::{FaultSite, RunOutcome, SearchOptions, SimConfig};
 
 /// The step of a clock that is corrected, and the factor of a surge.
 pub(super) const CLOCK_STEP_NS: i64 = 5_000_000_000;
@@ -102,7 +103,8 @@ impl Search {
         let mut config = SimConfig { choices: plain(), ..self.settings_of(runner, self.only_case().0) };
         // A plain test with only its servers has no service to audit.
         let audit = (Oracle::of(&self.subject) != Oracle::Comparison).then_some(Audit::Brief);
-        config.search = SearchOptions { lists_requests: true, site: Some(String::new()), audit, ..config.search };
+        config.search =
+            SearchOptions { lists_requests: true, site: Some(FaultSite::default()), audit, ..config.search };
         let crash_states = audit.map(|_| crashes::STATES);
         let search = SearchOptions { skips_random_faults: true, crash_states, ..config.search.clone() };
         let run = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);

@@ -66,19 +66,22 @@ impl Auto<'_> {
             };
             case.config.plan = config.plan.iter().flatten().filter_map(replaced).collect::<Vec<_>>().try_into().ok();
             case.config.search.audit = audit;
+            if let (Some(crash), [PlannedFault { what: What::PowerCycle(_, lost), .. }]) = (&case.crash, kept) {
+                case.condition = crash.condition(lost);
+            }
             let run = self.runner.run_one(&case.config, false, Padding::NONE);
             run.failure.as_ref().is_some_and(|failure| symptom_of(failure) == symptom).then_some((case, run))
         };
         let mut fails = |kept: &[PlannedFault]| {
             !kept.is_empty() && left.next().and_then(|_| run_with(kept, case.config.search.audit)).is_some()
         };
-        let fewer = match (&case.pending, &faults[..]) {
-            (Some(pending), [fault @ PlannedFault { what: What::PowerCycle(process, lost), .. }]) => {
+        let fewer = match (&case.crash, &faults[..]) {
+            (Some(crash), [fault @ PlannedFault { what: What::PowerCycle(process, lost), .. }]) => {
                 let losing = |operations: &[Vec<u32>]| {
                     let lost = merged(operations.iter().flatten().map(|part| *part..part + 1));
                     vec![PlannedFault { what: What::PowerCycle(process.clone(), lost), ..fault.clone() }]
                 };
-                losing(&ddmin(pending.by_operation(lost), &mut |some| fails(&losing(some))))
+                losing(&ddmin(crash.pending.by_operation(lost), &mut |some| fails(&losing(some))))
             }
             _ if case.part == Part::Random => ddmin(faults.clone(), &mut fails),
             _ => return None,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::case::{Case, stop_of};
-use super::{crashes, random};
+use super::{crashes, pins, random};
 use crate::search::builder::Search;
 use crate::search::exhaust::crash_points::Point;
 use crate::search::exhaust::requests::audit::flows;
@@ -60,31 +60,12 @@ impl<'a> Survey<'a> {
             }
         }
         ranked.order_by(|(rank, case)| (case.part, *rank));
-        let (all, (_, shard)) =
-            (self.near_pins(ranked.into_iter().map(|(_, case)| case).collect()), self.search.only_case());
-        let mut parts = VecMap::<Part, Vec<Case>>::new();
+        let all = pins::restrict(self.search, ranked.into_iter().map(|(_, case)| case).collect());
+        let ((_, shard), mut parts) = (self.search.only_case(), VecMap::<Part, Vec<Case>>::new());
         for case in all.into_iter().skip(shard.index as usize - 1).step_by(shard.count as usize) {
             parts.get_or_default(case.part).push(case);
         }
         parts
-    }
-
-    /// Restricts a failure mode to its pins, and to the cases of the same part and work. If that work is gone, all cases stay.
-    fn near_pins(&self, mut cases: Vec<Case>) -> Vec<Case> {
-        let pins = self.search.pinned.iter().filter(|_| self.search.bug.is_some());
-        for (place, work) in pins.clone().filter_map(|(place, token)| Some((place, Case::work_of(token)?))) {
-            if cases.iter().all(|case| case.work != work) {
-                let fix = "restore that work, or remove the pin";
-                let why = || format!("{place} disturbs `{work}`, which no case of the search does any more: {fix}");
-                self.search.state.ledger().miss(Obligation::Pin, place, &why);
-            }
-        }
-        let pins: Vec<Case> = pins.map(|(_, token)| Case::of_token(token, &self.search.config)).collect();
-        let are_near = |pin: &Case, case: &Case| pin.config.search.site == case.config.search.site;
-        if !pins.is_empty() && pins.iter().all(|pin| cases.iter().any(|case| are_near(pin, case))) {
-            cases.retain(|case| pins.iter().any(|pin| are_near(pin, case)));
-        }
-        pins.into_iter().chain(cases).collect()
     }
 
     pub(super) fn omit(&self, what: &str) {
