@@ -67,8 +67,13 @@ pub(crate) fn concealed_command(words: &[String], secrets: &[String]) -> String 
                 with_placeholders(&quoted, places.iter().map(|place| at + place.start..at + place.end).collect())
             }
             None if places.is_empty() => quoted.into_owned(),
-            // The quotation marks and escapes can lie inside the secret.
-            None => placeholder(&quoted),
+            // shlex changes between kinds of quotation marks, also inside a secret. One kind keeps its place simple.
+            None => {
+                let escaped = |text: &str| text.replace('\'', r"'\''");
+                let moved = |at: usize| escaped(&word[..at]).len();
+                let places = places.iter().map(|place| moved(place.start)..moved(place.end)).collect();
+                format!("'{}'", with_placeholders(&escaped(word), places))
+            }
         }
     };
     words.iter().map(conceal).collect::<Vec<_>>().join(" ")

@@ -8,8 +8,12 @@ use std::ops::Range;
 const LEN_MIN: usize = 4;
 /// Shorter secrets are not looked for inside longer words.
 const INSIDE_WORDS_LEN_MIN: usize = 6;
-/// Shorter words of a passphrase are masked only together.
-const WORD_LEN_MIN: usize = 8;
+/// Shorter parts of a secret are masked only together.
+const PART_LEN_MIN: usize = 8;
+/// The characters that quoting adds to a text, and that parsing removes from it.
+const QUOTING: [char; 3] = ['\\', '"', '\''];
+/// Quoting a text three times makes it at most so many times longer.
+const QUOTED_LEN_FACTOR_MAX: usize = 8;
 /// These values are masked only behind their names too. Gaps in all other text would reveal them.
 const COMMON_WORDS: [&str; 14] = [
     "true", "false", "none", "null", "test", "pass", "password", "secret", "token", "root", "admin", "user", "trust",
@@ -26,12 +30,14 @@ pub struct Mask {
 
 impl Mask {
     /// Creates the mask of some secrets. Output is recorded line by line, so each line of a key counts separately. So does
-    /// each long word of a passphrase, which a program may split.
+    /// each long part that a program may split off: a word of a passphrase, or what follows the first `=` or `:`.
     pub fn of(secrets: &[String]) -> Self {
         let is_distinct = |line: &&str| line.len() >= LEN_MIN && !COMMON_WORDS.contains(&&*line.to_ascii_lowercase());
         let lines = secrets.iter().flat_map(|secret| secret.lines()).filter(is_distinct);
-        let words = lines.clone().flat_map(str::split_whitespace).filter(|word| word.len() >= WORD_LEN_MIN);
-        let spellings: BTreeSet<String> = lines.chain(words.filter(is_distinct)).flat_map(spellings).collect();
+        let tails = lines.clone().flat_map(|line| ['=', ':'].map(|mark| Some(line.split_once(mark)?.1))).flatten();
+        let parts = lines.clone().flat_map(str::split_whitespace).chain(tails);
+        let parts = parts.filter(|part| part.len() >= PART_LEN_MIN).filter(is_distinct);
+        let spellings: BTreeSet<String> = lines.chain(parts).flat_map(spellings).collect();
         let mut is_first = [false; 256];
         for spelling in &spellings {
             is_first[usize::from(spelling.as_bytes()[0])] = true;
@@ -54,8 +60,8 @@ impl Mask {
         for start in text.match_indices('…').map(|(at, ellipsis)| at + ellipsis.len()) {
             let end_of = |secret: &String| {
                 let mut ends = secret.char_indices().map(|(at, _)| &secret[at..]);
-                ends.find(|end| end.len() >= LEN_MIN && text[start..].starts_with(end))
-                    .map(|end| start..start + end.len())
+                let complete = |end| common_start(&text[start..], end).filter(|(_, is_complete)| *is_complete);
+                ends.find_map(complete).map(|(len, _)| start..start + len)
             };
             all.extend(self.spellings.iter().filter_map(end_of));
         }
@@ -65,15 +71,25 @@ impl Mask {
 
 /// Returns the place of a `secret` that begins at `start`, if it is complete or cut off.
 fn beginning(text: &str, start: usize, secret: &str) -> Option<Range<usize>> {
-    if text.as_bytes()[start..].first_chunk::<LEN_MIN>() != secret.as_bytes().first_chunk() {
-        return None;
-    }
-    let equal = text[start..].chars().zip(secret.chars()).take_while(|(this, that)| this == that);
-    let len: usize = equal.map(|(c, _)| c.len_utf8()).sum();
+    let (len, is_complete) = common_start(&text[start..], secret)?;
     let (before, after) = (&text[..start], &text[start + len..]);
-    let is_found = len == secret.len() || after.trim_start_matches(['"', '\'']).starts_with('…');
+    let is_found = is_complete || after.trim_start_matches(QUOTING).starts_with('…');
     let is_word = ends_word(before) && !after.starts_with(|c: char| c.is_ascii_alphanumeric());
     (is_found && (is_word || len >= INSIDE_WORDS_LEN_MIN)).then_some(start..start + len)
+}
+
+/// Returns how many bytes at the start of a text belong to a secret, and whether they are all of it. Every language quotes
+/// differently, so the text may have more or fewer characters of [`QUOTING`] than the secret.
+fn common_start(text: &str, secret: &str) -> Option<(usize, bool)> {
+    let (mut rest, mut equal, mut len) = (secret, 0, 0);
+    for (at, c) in text.char_indices().take(secret.len() * QUOTED_LEN_FACTOR_MAX) {
+        if let Some(after) = rest.strip_prefix(c).or_else(|| rest.trim_start_matches(QUOTING).strip_prefix(c)) {
+            (rest, equal, len) = (after, equal + c.len_utf8(), at + c.len_utf8());
+        } else if at == 0 || rest.is_empty() || !QUOTING.contains(&c) {
+            break;
+        }
+    }
+    (equal >= LEN_MIN).then(|| (len, rest.trim_start_matches(QUOTING).is_empty()))
 }
 
 /// Returns whether a new word can follow a text, which may end with an escape such as `\n`, `\x04` or `%20`.
@@ -87,7 +103,7 @@ fn ends_word(text: &str) -> bool {
 }
 
 /// Returns a secret as programs and reports write it: plain, in string literals, in URLs, in HTML and in a hex dump.
-fn spellings(secret: &str) -> [String; 12] {
+fn spellings(secret: &str) -> [String; 9] {
     let in_url = |kept: &[u8]| {
         secret.bytes().fold(String::new(), |mut text, byte| {
             let is_kept = byte.is_ascii_alphanumeric() || kept.contains(&byte);
@@ -104,11 +120,8 @@ fn spellings(secret: &str) -> [String; 12] {
     [
         secret.to_owned(),
         in_rust.to_owned(),
-        in_rust.replace('\\', r"\\").replace('"', "\\\""),
         in_ascii_json,
         secret.as_bytes().escape_ascii().to_string(),
-        secret.replace('\'', "''"),
-        secret.replace('\'', r"'\''"),
         secret.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;"),
         in_url(b"-_.~"),
         in_url(b"-_.*").replace("%20", "+"),
@@ -135,6 +148,11 @@ mod tests {
             r#"it's \"né\""#,
             r#"it's \"n\u00e9\""#,
             r#"it''s "né""#,
+            r#"it'\''s "né""#,
+            r#"it\'s\ \"né\""#,
+            r#"it\\'s \\\"né\\\""#,
+            r#"it's" "n\xc3\xa9""#,
+            "its né",
             "it%27s%20%22n%C3%A9%22",
             "it%27s+%22n%C3%A9%22",
             "second line",
@@ -147,6 +165,12 @@ mod tests {
     fn part_of_a_secret_is_masked_only_if_it_was_cut_off() {
         let text = r#"postgres 4711, "postgres-47"… `…res-4711`"#;
         assert_eq!(masked(&["postgres-4711"], text), r#"postgres 4711, "***********"… `…********`"#);
+    }
+
+    #[test]
+    fn long_part_that_a_program_splits_off_is_masked() {
+        let secrets = ["ann:bghjkqvw", "k=zxwvqkjh", "one QVWXZ789"];
+        assert_eq!(masked(&secrets, "ann bghjkqvw k zxwvqkjh QVWXZ789 one"), "ann ******** k ******** ******** one");
     }
 
     #[test]
