@@ -3,6 +3,7 @@
 mod figures;
 mod found;
 mod kept;
+mod late_faults;
 mod snapshots;
 mod systems;
 

@@ -216,6 +216,10 @@ impl Pipeline<'_, '_> {
         }
         self.roll_back();
         self.x.heal_faults();
+        // A process that is still shutting down cannot recover yet, so its time to recover counts from its restart.
+        while self.x.is_lifting_faults() && self.sample_until(self.x.now() + Duration::from_millis(100)) {
+            (self.times.rollback, self.times.end) = (self.x.now(), self.x.now() + self.x.declared.baseline);
+        }
         // The pauses between the attempts of a new release are tumult's own, so its recovery counts from their end.
         while self.x.is_interrupted() && self.sample_until(self.x.now() + Duration::from_secs(1)) {
             self.times.end = self.x.now() + self.x.declared.baseline;

@@ -161,14 +161,17 @@ impl EffectBuilder<'_> {
             return Err(Error::new(Kind::Plan, message));
         }
         self.action = Some(Action::Install(p, release));
-        let restart = [Effect::Kill(p), Effect::Restart(p)];
-        if let Some(grace) = self.fault.lasts {
-            self.inject.push(Effect::Shutdown(p, grace));
-            self.heal.extend(restart);
-        } else {
-            self.inject.extend(restart);
+        match self.fault.lasts {
+            Some(grace) => self.shut_down(p, grace),
+            None => self.inject.extend([Effect::Kill(p), Effect::Restart(p)]),
         }
         Ok(())
+    }
+
+    /// Asks a process to exit. Healing starts it again, even if it has not exited yet.
+    pub(super) fn shut_down(&mut self, p: ProcessId, grace: Duration) {
+        self.inject.push(Effect::Shutdown(p, grace));
+        self.heal.extend([Effect::Kill(p), Effect::Restart(p)]);
     }
 
     /// Sends the signal with this number to one child of a machine.

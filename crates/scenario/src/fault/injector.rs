@@ -1,10 +1,12 @@
 //! The injector: arms plans in a world, injects faults when they are due, heals them, and records the outcomes.
 
 mod inspect;
+mod lifting;
 mod programs;
 mod replan;
 mod requests;
 
+pub(crate) use lifting::LIFTED;
 pub(crate) use replan::replaceable_before;
 pub(crate) use requests::Hit;
 
@@ -15,8 +17,7 @@ use super::outcome::Step;
 use super::{Outcome, OutcomeInternals as _, Plan, PlannedFault, What, When};
 use crate::requests::Log;
 use inspect::{is_met_at_once, obstacle, restoring_effect, uses};
-use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
-use tumult_kernel::process::{Exit, State};
+use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, Time};
 use tumult_kernel::trace::{Kind, NO_EVENT};
 use tumult_kernel::world::World;
 
@@ -26,11 +27,10 @@ const INJECTOR_CUE: u32 = 1 << 31;
 const HEAL_CUE: u32 = 1 << 30;
 /// Bit that marks a cue for a later step of a fault.
 const STEP_CUE: u32 = 1 << 29;
+/// Bit that marks a cue to heal a lifted fault, if its process has ended.
+const LIFT_CUE: u32 = 1 << 28;
 /// The cue that follows a write to a connection, while a fault waits for a request.
 const WRITE_CUE: u32 = u32::MAX;
-
-/// The reason for which a fault is skipped that was still waiting.
-pub(crate) const LIFTED: &str = "the faults were lifted before it was due";
 
 /// Injects the faults of plans into a world and records the outcome of each.
 #[derive(Debug, Default)]
@@ -72,6 +72,8 @@ struct Armed {
     moment: Option<Moment>,
     /// The index of the request that has made it due.
     request: Option<usize>,
+    /// If it was lifted while its process was stopping: the time at which it is healed at the latest.
+    lifted_until: Option<Time>,
 }
 
 impl Injector {
@@ -111,6 +113,7 @@ impl Injector {
                 event: NO_EVENT,
                 moment: None,
                 request: None,
+                lifted_until: None,
             });
             self.outcomes.push(Outcome::planned(fault.clone()));
             if !waits_for_request {
@@ -134,19 +137,20 @@ impl Injector {
             self.read_requests(world);
             return true;
         }
-        let n = (cue & !(INJECTOR_CUE | HEAL_CUE | STEP_CUE)) as usize;
+        let n = (cue & !(INJECTOR_CUE | HEAL_CUE | STEP_CUE | LIFT_CUE)) as usize;
         let known = if cue & STEP_CUE == 0 { self.faults.len() } else { self.steps.len() };
         if !Self::owns(cue) || n >= known {
             return false;
         }
-        if self.frozen {
+        if self.frozen && cue & LIFT_CUE == 0 {
             return true;
         }
         // The effects of this cue may hide those of another fault.
         self.settle(world);
-        match cue & (HEAL_CUE | STEP_CUE) {
+        match cue & (HEAL_CUE | STEP_CUE | LIFT_CUE) {
             0 => self.inject(world, n),
             HEAL_CUE => self.heal(world, n),
+            LIFT_CUE => self.heal_once_stopped(world, n),
             _ => self.step(world, n),
         }
         true
@@ -188,51 +192,6 @@ impl Injector {
             !is_met
         });
         self.unmet = unmet;
-    }
-
-    /// Heals all active faults and cancels the pending ones.
-    pub(crate) fn heal_all(&mut self, world: &mut World) {
-        self.settle(world);
-        for n in 0..self.faults.len() {
-            if self.outcomes[n].is_active() {
-                self.heal(world, n);
-            } else {
-                self.cancel(world, n);
-            }
-        }
-    }
-
-    /// Repairs the processes of `core` and the links between them, and cancels the pending faults. All other effects of
-    /// faults stay as they are until the end of the run. Faults of names and rules are healed, because they may affect
-    /// any process.
-    pub(crate) fn heal_core(&mut self, world: &mut World, core: &ProcessSet) {
-        self.settle(world);
-        for n in 0..self.faults.len() {
-            if !self.outcomes[n].is_active() {
-                self.cancel(world, n);
-            } else if self.affects_process_of(n, core) {
-                self.heal(world, n);
-            }
-        }
-        world.net.heal_between(&mut world.core, core.clone());
-        let failed = |state| matches!(state, State::Ended(exit) if exit != Exit::Finished);
-        let failed: Vec<ProcessId> = world
-            .processes
-            .iter()
-            .filter(|(p, cell)| core.contains(*p) && failed(cell.state))
-            .map(|(p, _)| p)
-            .collect();
-        for process in failed {
-            world.apply(&Effect::Restart(process));
-        }
-        self.frozen = true;
-    }
-
-    /// Cancels a fault that has not occurred yet.
-    fn cancel(&mut self, world: &mut World, n: usize) {
-        if self.outcomes[n].injected_at.is_none() && self.outcomes[n].skipped.is_none() {
-            self.skip(world, n, LIFTED.into());
-        }
     }
 
     fn inject(&mut self, world: &mut World, n: usize) {

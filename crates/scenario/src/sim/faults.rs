@@ -351,10 +351,25 @@ impl Sim {
         }
     }
 
-    /// Ends every active fault and cancels the pending ones.
+    /// Ends every active fault and cancels the pending ones. Some [may take longer](Self::is_lifting_faults).
     pub(crate) fn heal_faults(&mut self) {
         self.end_period();
         self.hooks.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
+    }
+
+    /// Returns whether a fault that should end still waits for its process to stop.
+    pub(crate) fn is_lifting_faults(&self) -> bool {
+        self.hooks.injector.borrow().is_lifting()
+    }
+
+    /// Runs until no such fault is left. Returns whether the run goes on.
+    pub(super) fn await_lifted_faults(&mut self) -> bool {
+        while self.is_lifting_faults() {
+            if !self.advance_to(self.now() + Duration::from_millis(100)) {
+                return false;
+            }
+        }
+        true
     }
 
     /// Returns the outcome of each fault.

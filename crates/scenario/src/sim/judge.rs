@@ -230,7 +230,7 @@ impl Sim {
                 let members: ProcessSet = core.iter().map(|(p, _)| *p).collect();
                 self.end_period();
                 self.hooks.injector.borrow_mut().heal_core(&mut self.run.world.borrow_mut(), &members);
-                Some(core)
+                self.await_lifted_faults().then_some(core)
             }
             Err(lost) => {
                 self.liveness.excused = Some(lost);

@@ -106,7 +106,7 @@ impl Sim {
     pub(super) fn recover_from_faults(&mut self) {
         const MARGIN: Duration = Duration::from_secs(2);
         self.heal_faults();
-        if self.fault_outcomes().iter().any(|it| it.injected_at.is_some()) {
+        if self.await_lifted_faults() && self.fault_outcomes().iter().any(|it| it.injected_at.is_some()) {
             self.advance_to(self.now() + self.ready_at().since_start() + MARGIN);
         }
     }

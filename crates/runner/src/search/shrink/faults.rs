@@ -185,7 +185,7 @@ impl Shrinker<'_> {
         let (mut fails, mut holds) = (known, Duration::ZERO);
         let mut found = None;
         while fails.saturating_sub(holds) > finest {
-            let middle = Duration::from_millis(((fails + holds) / 2).as_millis() as u64);
+            let middle = Duration::from_millis((fails.saturating_add(holds) / 2).as_millis() as u64);
             if middle <= holds || middle >= fails {
                 break;
             }
@@ -227,11 +227,12 @@ fn pairs(faults: &[PlannedFault]) -> Vec<Vec<PlannedFault>> {
     (0..faults.len()).flat_map(others).map(|two| without(faults, &two)).collect()
 }
 
-/// Returns the settings with these faults, which all come from one valid plan.
+/// Returns the settings with these faults. It leaves out a fault that a change has made invalid, such as a shutdown that
+/// is now shorter than its grace period, so the run passes if its failure needs that fault.
 pub(in crate::search) fn with(config: &SimConfig, faults: &[PlannedFault]) -> SimConfig {
     let mut plan = Plan::new();
     for fault in faults {
-        plan.push(fault.clone()).expect("the fault comes from a valid plan");
+        drop(plan.push(fault.clone()));
     }
     SimConfig { plan: Some(plan), ..config.clone() }
 }

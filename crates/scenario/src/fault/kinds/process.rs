@@ -52,7 +52,7 @@ family! {
             .is_some_and(|lasts| lasts < *grace)
             .then_some("the fault would be healed before the grace period is over; it must last at least as long"),
         draw: |d| What::Shutdown(d.target(), whole_ms(d.lasts / 4)),
-        effects: |m| m.pair(Effect::Shutdown(*process, *grace), Effect::Restart(*process)),
+        effects: |m| m.shut_down(*process, *grace),
         harm: Harm::Down(process),
         /// Asks the process to exit (an unmodified program receives SIGTERM), and kills it after `grace`. Healing
         /// restarts it.
