@@ -67,7 +67,7 @@ def compact(path):
 def handle("#;
 
 #[test]
-fn fixed_failure_mode_warns_if_its_compaction_no_longer_happens() {
+fn fixed_failure_mode_fails_if_its_compaction_no_longer_happens() {
     let project = Project::new();
     project.edit("notes.py", "def handle(", COMPACTION);
     let put = "posix.sync(); paths.append(path)\n        if len(paths) % EVERY == 0:\n            compact(paths[-2])";
@@ -82,7 +82,7 @@ fn fixed_failure_mode_warns_if_its_compaction_no_longer_happens() {
     let run = format!("tumult run --strict {MODE}");
     project.run(&run, 1, &["LOST_EFFECT"]);
     project.edit("notes.py", "EVERY, paths = 2,", "EVERY, paths = 1000,");
-    project.run(&run, 1, &["which the workload no longer causes", "stale-pins"]);
+    project.run(&format!("tumult run {MODE}"), 1, &["which the workload no longer causes", "renew the pin"]);
     project.edit("notes.py", "EVERY, paths = 1000,", "EVERY, paths = 2,");
     project.edit("notes.py", "draft = path", "draft = b'draft'");
     project.run(&run, 0, &["fixed (1.1)"]);
@@ -90,6 +90,34 @@ fn fixed_failure_mode_warns_if_its_compaction_no_longer_happens() {
     project.edit("notes.py", "draft = b'draft'", "draft = path");
     project.edit("tumult-regressions/experiment__notes.findings.json", "\"kill\"", "\"power-loss\"");
     project.run(SEARCH, 1, &["it was accepted (clients retry) only for a harsher way"]);
+}
+
+#[test]
+fn fixed_failure_mode_fails_after_its_route_is_renamed_until_its_pin_is_renewed() {
+    let project = Project::new();
+    project.edit("notes.py", "posix.open(path,", "posix.open(b'draft', posix.O_TRUNC |");
+    project.edit("notes.py", "posix.close(file)", "posix.close(file); posix.sync(); posix.rename(b'draft', path)");
+    let lost = ids(&project.run(SEARCH, 1, &["LOST_EFFECT"]))[0].to_owned();
+    project.run(&format!("tumult new FM_001 '{NAME}' --from {lost}"), 0, &[MODE]);
+    project.edit(MODE, "open = true", "fixed = '1.1'");
+    project.edit("notes.py", "DURABLE = False", "DURABLE = True");
+    let run = format!("tumult run {MODE}");
+    project.run(&format!("{run} --strict"), 0, &["fixed (1.1)"]);
+
+    project.edit(MODE, "8000/note-", "8000/memo-");
+    let stale = ["experiment__fm_001__repro.txt:", "/note-{n}`, which no case", "renew the pin"];
+    project.run(&run, 1, &stale);
+    project.edit("notes.py", "DURABLE = True", "DURABLE = False");
+    project.run(&run, 1, &stale);
+
+    // These are the steps of the message.
+    project.run("sed -i /^tm1:/d tumult-regressions/experiment__fm_001__repro.txt", 0, &[]);
+    project.edit(MODE, "/note-", "/memo-");
+    project.run(line(&project.run(&run, 1, &["has the bug of FM_001"]), " PIN"), 0, &["pinned in "]);
+    project.edit("notes.py", "DURABLE = False", "DURABLE = True");
+    project.run(&format!("{run} --strict"), 0, &["fixed (1.1)"]);
+    project.edit(MODE, "8000/memo-", "8000/note-");
+    project.run(&run, 1, &["/memo-{n}`, which no case"]);
 }
 
 #[test]

@@ -83,6 +83,8 @@ obligations! {
     Baseline => SomeRun(Inconclusive), Some("aborted-experiments");
     /// An exhaustive search runs all its cases.
     Search => EveryRun(Inconclusive), Some("incomplete-searches");
+    /// The workload of a fixed failure mode still does the work in which its pin has shown the bug.
+    PinnedWork => EveryRun(Inconclusive), None;
     /// A run ends within the limits of real time.
     RealTime => EveryRun(Inconclusive), Some("long-runs");
 

@@ -96,6 +96,8 @@ pub struct Search {
     pub(super) symptoms: Option<Symptoms>,
     /// The symptoms of the failure mode to which the search belongs.
     pub(super) bug: Option<Symptoms>,
+    /// The state of that failure mode.
+    pub(super) bug_state: Option<super::State>,
     /// The findings for which the search `auto` does not fail.
     pub(super) known: Known,
     /// File and line of the token that is replayed, if it is a pinned one.
@@ -145,6 +147,7 @@ impl Search {
             pinned: vec![],
             symptoms: None,
             bug: None,
+            bug_state: None,
             known: Known::default(),
             pinned_at: None,
             explains_replays: None,

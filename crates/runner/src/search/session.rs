@@ -183,7 +183,8 @@ impl Session {
         if let Some(mode) = &self.mode {
             search.known.inherit(mode.id, &self.subject)?;
         }
-        Ok(Search { bug: self.mode.as_ref().map(|mode| mode.symptoms), ..search })
+        let (bug, bug_state) = self.mode.as_ref().map(|mode| (mode.symptoms, mode.state.clone())).unzip();
+        Ok(Search { bug, bug_state, ..search })
     }
 
     /// Prints the warnings, unless `cargo tumult run` lists them below its table.

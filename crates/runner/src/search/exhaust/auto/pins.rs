@@ -1,11 +1,16 @@
 //! Chooses the cases of a failure mode by its pins.
 //!
-//! *Must never* let a failure mode pass silently if its cases no longer include the work of a pin.
+//! *Must never* let a failure mode pass silently if its cases no longer include the work of a pin, or a fixed one pass at all.
 
 use super::case::{ANY_WORK, Case};
+use crate::search::State;
 use crate::search::builder::Search;
 use tumult_base::judge::Obligation;
 use tumult_scenario::sim::FaultSite;
+
+/// The ways in which a fixed failure mode passes again without its pinned work.
+const RENEWAL: &str = "or renew the pin: delete its line, undo the fix, adapt a `symptom` that names the former work, run \
+                       the test, and run the PIN command of its report; if the work is gone for good, only delete the line";
 
 /// Restricts a failure mode to its pins, and to the cases near them. If a pin has none, all cases stay.
 pub(super) fn restrict(search: &Search, mut cases: Vec<Case>) -> Vec<Case> {
@@ -17,7 +22,12 @@ pub(super) fn restrict(search: &Search, mut cases: Vec<Case>) -> Vec<Case> {
     for ((place, _), pin) in search.pinned.iter().zip(&pins) {
         let Some(gone) = describe_staleness(pin, &cases) else { continue };
         has_stale_pin = true;
-        search.state.ledger().miss(Obligation::Pin, place, &|| format!("{place} {gone}, or remove the pin"));
+        // In the other states, `repro` proves that the bug can still be found. `--focus` may leave out work that exists.
+        if matches!(search.bug_state, Some(State::Fixed { .. })) && search.focus.is_none() {
+            search.state.ledger().miss(Obligation::PinnedWork, place, &|| format!("{place} {gone}, {RENEWAL}"));
+        } else {
+            search.state.ledger().miss(Obligation::Pin, place, &|| format!("{place} {gone}, or remove the pin"));
+        }
     }
     if !has_stale_pin && pins.iter().all(|pin| cases.iter().any(|case| are_near(pin, case))) {
         cases.retain(|case| pins.iter().any(|pin| are_near(pin, case)));
