@@ -9,6 +9,7 @@ mod instrumented;
 mod kinds;
 mod lookup;
 mod migrations;
+mod noticed_retries;
 mod options;
 mod planted_secrets;
 mod programs;

@@ -21,6 +21,8 @@ pub struct Message {
     pub session: Option<Session>,
     /// The value by which the receiver of a request of HTTP/1.1 can recognize its retries.
     pub idempotency_key: Option<String>,
+    /// The status of a reply of HTTP.
+    pub status: Option<u16>,
 }
 
 /// The purpose of a message.

@@ -69,7 +69,8 @@ impl Http1 {
         self.answered += usize::from(is_final);
         let words = with_body(&format!("{code} {}", head.reason?), &body.concat());
         let meaning = if code >= 500 { Meaning::Error } else { Meaning::Other };
-        Some(Message { call, session: is_final.then_some(Session::Idle), ..Message::new(len, words, meaning) })
+        let session = is_final.then_some(Session::Idle);
+        Some(Message { call, session, status: Some(code), ..Message::new(len, words, meaning) })
     }
 }
 

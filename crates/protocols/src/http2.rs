@@ -112,8 +112,7 @@ impl Direction {
             "CONTINUATION" => Some(payload),
             _ => None,
         };
-        let (headers, meaning) =
-            block.filter(|_| payload.len() == len).and_then(|part| self.headers(stream, part, flags)).unzip();
+        let headers = block.filter(|_| payload.len() == len).and_then(|part| self.headers(stream, part, flags));
         let details = match &*words {
             "DATA" => Some(self.data(stream, unpadded(payload, flags, len)).unwrap_or_else(|| format!("{len} bytes"))),
             "SETTINGS" | "PING" if flags & END_STREAM != 0 => Some("ack".to_owned()),
@@ -126,7 +125,7 @@ impl Direction {
                 format!("{error} after stream {last} {}", text(&payload[8..])).trim_end().to_owned()
             }),
             "WINDOW_UPDATE" => number(payload, 0, 4).map(|increment| format!("+{increment}")),
-            _ => headers,
+            _ => headers.as_ref().map(|headers| headers.text.clone()),
         };
         let call = matches!(&*words, "DATA" | "HEADERS" | "CONTINUATION" | "RST_STREAM").then_some(stream);
         let ends = matches!(&*words, "DATA" | "HEADERS") && flags & END_STREAM != 0;
@@ -139,17 +138,17 @@ impl Direction {
         }
         let words = if ends { words + ", end" } else { words };
         let session = (ends && side == Side::Server).then_some(Session::Idle);
-        Some(Message { call, session, ..Message::new(HEADER_LEN + len, words, meaning.unwrap_or_default()) })
+        Some(Message { bytes: 0..HEADER_LEN + len, text: words, call, session, ..headers.unwrap_or_default() })
     }
 
     /// Describes a block of headers, if this part ends it: the request or the status.
-    fn headers(&mut self, stream: usize, part: &[u8], flags: u8) -> Option<(String, Meaning)> {
+    fn headers(&mut self, stream: usize, part: &[u8], flags: u8) -> Option<Message> {
         self.block.extend(part);
         if flags & END_HEADERS == 0 {
             return None;
         }
         let Ok(headers) = self.headers.decode(&std::mem::take(&mut self.block)) else {
-            return Some(("(invalid)".to_owned(), Meaning::Other));
+            return Some(Message::new(0, "(invalid)", Meaning::Other));
         };
         let value =
             |name: &str| headers.iter().find(|header| header.0 == name.as_bytes()).map(|header| text(&header.1));
@@ -167,7 +166,9 @@ impl Direction {
             _ if value("grpc-status").is_some_and(|code| code != "0") => Meaning::Error,
             _ => Meaning::Other,
         };
-        Some((shown.into_iter().flatten().collect::<Vec<_>>().join(" ").trim_end().to_owned(), meaning))
+        let status = value(":status").and_then(|code| code.parse().ok());
+        let words = shown.into_iter().flatten().collect::<Vec<_>>().join(" ");
+        Some(Message { status, ..Message::new(0, words.trim_end(), meaning) })
     }
 
     /// Describes the gRPC messages that begin in the data of a frame, if there are any.

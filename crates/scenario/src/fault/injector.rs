@@ -57,6 +57,8 @@ pub(crate) struct Injector {
     changed_at: Time,
     /// Whether the faults stay as they are until the end of the run.
     frozen: bool,
+    /// Whether a `withhold` of a search also keeps the request from its server.
+    pub(crate) loses_withheld_request: bool,
 }
 
 #[derive(Debug)]

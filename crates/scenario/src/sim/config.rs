@@ -92,6 +92,8 @@ pub struct SearchOptions {
     pub test: Option<String>,
     /// Whether a plain test must pass despite the faults of a search.
     pub must_pass: bool,
+    /// Whether the `withhold` of the search also keeps its request from the server, while the client waits as usual.
+    pub loses_withheld_request: bool,
     /// The inspection before which the run pauses.
     pub inspection: Option<crate::requests::Inspection>,
     /// The start after which the run reads the data of its servers, and ends.

@@ -345,6 +345,7 @@ impl Sim {
                 return self.run.fail(Cause::Setup { message: error.to_string() }, None);
             }
         }
+        self.hooks.injector.borrow_mut().loses_withheld_request = self.config.search.loses_withheld_request;
         let result = self.hooks.injector.borrow_mut().arm(&mut self.run.world.borrow_mut(), &armed);
         if let Err(error) = result {
             self.run.fail(Cause::Setup { message: error.to_string() }, None);

@@ -3,7 +3,7 @@
 //! `attempts` finds the retry of the disturbed request, and `earlier` the steps before it that are repeated too. For each of
 //! two attempts, the run is repeated twice up to an `inspection`, in which the server gets the bytes of that connection with
 //! and without the attempt, and nothing from other clients. The `difference` between its two dumps is the effect of that
-//! attempt alone, apart from `generated` values.
+//! attempt alone, apart from `generated` values. If the data is unknown, the test can still have `noticed` a second effect.
 //!
 //! *Must never* infer an effect from the wording of a request, or take an unknown effect for none.
 
@@ -12,6 +12,7 @@ mod difference;
 mod earlier;
 mod generated;
 mod inspection;
+mod noticed;
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -44,7 +45,17 @@ pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
             .unwrap_or_else(|why| Some(Retry::Unchecked(format!("`{}` was sent again, but {why}", attempts.write("")))))
     };
     let earlier = steps.as_ref().map(|steps| steps.repeated(run)).unwrap_or_default();
-    traffic.attempts(run).iter().chain(&earlier).filter_map(judge).chain(unconfirmed(run)).collect()
+    let mut own: Vec<Retry> = traffic.attempts(run).iter().filter_map(judge).chain(unconfirmed(run)).collect();
+    let is_unknown = if own.is_empty() {
+        // The data is not read after a method that is idempotent by definition.
+        disturbed.operations().any(|operation| operation.verb == Verb::Idempotent && !operation.targets.is_empty())
+    } else {
+        own.iter().all(|result| matches!(result, Retry::Unchecked(_)))
+    };
+    if is_unknown && let Some(duplicate) = noticed::duplicate(run) {
+        own = vec![duplicate];
+    }
+    own.into_iter().chain(earlier.iter().filter_map(judge)).collect()
 }
 
 /// Finds a repeated command that the server may have executed without a complete reply. SQL would have been rolled back.
@@ -122,7 +133,7 @@ fn describe_repetition(
                 && run.has_failed
                 && control.as_ref().is_some_and(|control| control.passes) =>
         {
-            Ok(Some("ran twice, and the test fails; it passes if the first attempt is lost".into()))
+            Ok(Some(noticed::EVIDENCE.into()))
         }
         _ => Err("it is unclear whether that was a retry or a further write; both have changed data".into()),
     }

@@ -169,7 +169,11 @@ impl Injector {
     /// Holds back the reply to the request of fault `n`.
     pub(super) fn withhold(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
         let client = self.log.exchanges[self.request_of(n, sender)?].connection;
-        world.net.tcp.common.tap.get_or_insert_default().withhold(client);
+        if self.loses_withheld_request && self.outcomes[n].fault.is_searched() {
+            world.net.streams(&mut world.core, |tcp, core| tcp.abandon(core, client));
+        } else {
+            world.net.tcp.common.tap.get_or_insert_default().withhold(client);
+        }
         Ok(String::new())
     }
 

@@ -124,7 +124,7 @@ impl Comparison {
             disturbed,
             usual: &usual.exchanges,
             has_failed,
-            without_request: &|| without_request(runner, config, run, fault),
+            without_request: &|| without_request((runner, config), run, fault, has_failed),
             inspect: &|inspection| repeat(runner, config.clone(), Some(inspection)).listing,
         });
         for retry in retries {
@@ -171,14 +171,25 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
     repeat(runner, config, None)
 }
 
-/// Lets the `fault` of a run hit the request instead of the reply. Only a broken connection gives the same error then.
-fn without_request(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, fault: &PlannedFault) -> Option<Control> {
-    let What::Disconnect(_) = fault.what else { return None };
+/// Lets the `fault` of a run hit the request instead of the reply, so that the client gets the same error or waits as long.
+fn without_request(
+    (runner, config): (&Runner<'_>, &SimConfig),
+    run: &RunOutcome,
+    fault: &PlannedFault,
+    has_failed: bool,
+) -> Option<Control> {
+    let mut config = config.clone();
+    match fault.what {
+        What::Disconnect(_) => {}
+        // A client that outwaits the delay would only retry in the other run, which says nothing about a passing test.
+        What::Withhold(_) if has_failed => config.search.loses_withheld_request = true,
+        _ => return None,
+    }
     let requests = Requests::of(run);
     let request = requests.all.iter().find(|it| Some(it.index) == run.listing.disturbed && it.is_sent)?;
     let when = When::On(requests.condition(request, Moment::Request));
     let RunOutcome { listing, failure, executables, .. } =
-        run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
+        run_with(runner, &config, Some(PlannedFault { when, ..fault.clone() }));
     let passes = failure.is_none() && executables.test.failure.is_none();
     (listing.disturbed == run.listing.disturbed).then_some(Control { exchanges: listing.exchanges, passes })
 }
