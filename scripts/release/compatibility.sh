@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 release=${1:?pass the commit of the latest release, which is RELEASE in .ci/steps}
-libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,images,interpose,journal,kernel,linux,protocols,runner,runtime,scenario})
+libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,images,interpose,journal,kernel,linux,oracle,protocols,runner,runtime,scenario})
 
 if ! cargo deny --version >/dev/null 2>&1; then
   PATH=$(scripts/setup/conda.sh cargo-deny 0.19.0):$PATH

@@ -6,7 +6,7 @@ use super::table::layer_of;
 /// The layers of the library, from bottom to top.
 pub(crate) const LIBRARY: &[&[&str]] = &[
     &["tumult-base", "tumult-macros", "tumult-check"],
-    &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks", "tumult-protocols"],
+    &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks", "tumult-oracle", "tumult-protocols"],
     &["tumult-runtime"],
     &["tumult-linux"],
     &["tumult-executables"],

@@ -1,0 +1,184 @@
+//! [`Profile`]: what a few short references show about a system, namely its noise and the effects of each write.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::mismatch::{Mismatch, mismatches};
+use crate::noise::{Noise, View};
+use crate::observation::{Place, Source};
+use crate::{Look, Operation, Pass, References, Schedule};
+
+/// Number of passes from which a recurring value is no coincidence.
+const SAMPLE: usize = 3;
+
+/// The flow of a client.
+#[derive(Clone, Debug)]
+pub struct Workload {
+    /// The number of the client.
+    pub client: u32,
+    /// For each step, whether it is meant to change data.
+    pub writes: Vec<bool>,
+    /// The time between two passes.
+    pub interval: Duration,
+}
+
+/// The behaviour of a system without faults.
+#[derive(Debug)]
+pub struct Profile {
+    pub(crate) noise: Noise,
+    /// The places that each write changes.
+    pub(crate) effects: BTreeMap<Operation, BTreeMap<Place, Effect>>,
+}
+
+/// The change of one place by one write.
+#[derive(Debug, Default)]
+pub(crate) struct Effect {
+    pub(crate) adds: bool,
+    pub(crate) removes: bool,
+    /// The paths of the fields that it adds, changes or removes.
+    pub(crate) paths: BTreeSet<String>,
+    /// The fields that it overwrites, with their earlier values.
+    pub(crate) overwrites: BTreeSet<(String, String)>,
+    /// The numbers among them, each with whether it grows.
+    pub(crate) counters: BTreeMap<String, bool>,
+}
+
+impl Effect {
+    fn add(&mut self, change: &Mismatch) {
+        let [new, old] = change.fields();
+        self.paths.extend(new.iter().chain(&old).map(|(path, _)| path.clone()));
+        self.adds |= change.actual.is_none();
+        self.removes |= change.expected.is_none();
+        if change.actual.is_some() && change.expected.is_some() {
+            let new: BTreeMap<&String, f64> =
+                new.iter().filter_map(|(path, new)| Some((path, new.parse().ok()?))).collect();
+            let growth = |(path, old): &(String, String)| Some((path.clone(), *new.get(path)? > old.parse().ok()?));
+            self.counters.extend(old.iter().filter_map(growth));
+            self.overwrites.extend(old);
+        }
+    }
+}
+
+/// Returns the schedule in which each client sends passes with these numbers of `steps`, beginning with the number `first`.
+fn schedule(workloads: &[Workload], first: u64, steps: impl Fn(&Workload) -> Vec<usize>) -> Schedule {
+    let passes = workloads.iter().flat_map(|workload @ &Workload { client, interval, .. }| {
+        (0..).zip(steps(workload)).map(move |(n, acknowledged)| {
+            let number = first + u64::from(n);
+            Pass { client, number, at: interval * n, acknowledged, look: Look::Read, ..Pass::default() }
+        })
+    });
+    Schedule { passes: passes.collect(), is_varied: false }
+}
+
+impl Workload {
+    fn whole(&self) -> Vec<usize> {
+        vec![self.writes.len()]
+    }
+
+    /// Returns the lengths of passes that show the data after each write, which a later one may remove.
+    fn stages(&self) -> Vec<usize> {
+        let later_writes = (0..self.writes.len()).filter(|step| self.writes[*step]).skip(1);
+        later_writes.chain(self.whole()).collect()
+    }
+}
+
+impl Profile {
+    /// Makes five references, and about one more for each write. Each gives its background work the time for `settling`.
+    /// Returns `None` if a fault-free run fails.
+    pub fn learn(workloads: &[Workload], settling: Duration, references: References<'_>) -> Option<Self> {
+        // An unfinished pass can leave data with a fixed name, which stops the next one.
+        let (lengths, usual) = [Workload::stages, Workload::whole].into_iter().find_map(|lengths| {
+            Some((lengths, references(&schedule(workloads, 1, |workload| lengths(workload).repeat(SAMPLE)))?))
+        })?;
+        let sample =
+            |first: usize, count: usize| schedule(workloads, first as u64, |workload| lengths(workload).repeat(count));
+        let varied = references(&Schedule { is_varied: true, ..sample(1, SAMPLE) })?;
+        let idle = references(&schedule(workloads, 1, |_| vec![0]))?;
+        // A flow may rely on its numbers beginning with 1.
+        let used = workloads.iter().map(|workload| lengths(workload).len() * SAMPLE).max()?;
+        let others = references(&sample(used + 1, SAMPLE + 1));
+        let mut noise = Noise::new(&[&*usual, &*varied].into_iter().chain(others.as_deref()).collect::<Vec<_>>());
+        noise.learn([&usual, &varied]);
+        // A job that runs only once, such as a backfill, misses the passes after a pause. A session may not outlast that.
+        let mut paused = sample(1, SAMPLE);
+        paused.passes.iter_mut().filter(|pass| pass.number > 1).for_each(|pass| pass.at += settling);
+        if let Some(paused) = references(&paused) {
+            noise.learn([&usual, &paused]);
+        }
+        if let Some(others) = others {
+            noise.learn_serials(&idle, (&usual, SAMPLE), &others);
+        }
+
+        let mut effects = BTreeMap::new();
+        for (index, Workload { client, writes, .. }) in workloads.iter().enumerate() {
+            // One client's pass can need the data of another. The earlier clients are the likelier writers.
+            let after = |steps: usize| {
+                let with = |busy: &[Workload]| {
+                    let length = |workload: &Workload| match busy.iter().find(|other| other.client == workload.client) {
+                        _ if workload.client == *client => vec![steps],
+                        other => other.map_or(vec![0], Workload::whole),
+                    };
+                    references(&schedule(workloads, 1, length))
+                };
+                with(&workloads[..index]).or_else(|| with(workloads)).map(|run| noise.view(&run))
+            };
+            let mut before = None;
+            for step in (0..writes.len()).filter(|step| writes[*step]) {
+                let (earlier, later) = (before.take().or_else(|| after(step)), after(step + 1));
+                let changes = earlier.zip(later.as_ref()).map(|(earlier, later)| effects_between(&earlier, later));
+                effects.insert(Operation { client: *client, step }, changes.unwrap_or_default());
+                // A read can have effects too, which belong to no write.
+                before = later.filter(|_| writes.get(step + 1) == Some(&true));
+            }
+        }
+        let mut profile = Self { noise, effects };
+        profile.ignore_caches(&usual);
+        Some(profile)
+    }
+
+    /// Leaves out the keys that may be a cache, whose loss does no harm. A key is data if nothing else shows its write, and
+    /// if the system has no tables.
+    fn ignore_caches(&mut self, usual: &crate::Observation) {
+        let is_key = |place: &Place| matches!(place.source, Source::Key(_));
+        let has_tables = usual.items.iter().any(|item| matches!(item.place.source, Source::Table(_)));
+        let only_keys = self.effects.values().filter(|places| !has_tables && places.keys().all(is_key));
+        let data: BTreeSet<Place> = only_keys.flat_map(BTreeMap::keys).cloned().collect();
+        for places in self.effects.values_mut() {
+            places.retain(|place, _| !is_key(place) || data.contains(place));
+        }
+        self.noise.keys = Some(data);
+    }
+
+    /// Returns each write with the places at which it shows.
+    pub fn evidence(&self) -> impl Iterator<Item = (Operation, Vec<&Place>)> {
+        self.effects.iter().map(|(operation, places)| (*operation, places.keys().collect()))
+    }
+
+    /// Returns the paths in a place of which only the presence is compared, because they depend on chance or on the time.
+    pub fn varying(&self, place: &Place) -> impl Iterator<Item = &str> {
+        self.noise.varying(place)
+    }
+
+    /// Returns the writes that change a place, in their order.
+    pub(crate) fn writers<'a>(&'a self, place: &'a Place) -> impl DoubleEndedIterator<Item = (Operation, &'a Effect)> {
+        self.effects.iter().filter_map(|(operation, places)| Some((*operation, places.get(place)?)))
+    }
+
+    /// Returns whether a write shows at a place whose source is `wanted`.
+    pub(crate) fn shows_at(&self, operation: Operation, wanted: impl Fn(Source) -> bool) -> bool {
+        self.effects.get(&operation).is_some_and(|places| places.keys().any(|place| wanted(place.source)))
+    }
+}
+
+/// Returns the changes from one run to another with one more write. A write also shows in a read that it makes possible.
+fn effects_between(before: &View, after: &View) -> BTreeMap<Place, Effect> {
+    let is_new = |(_, question): &&(Place, Option<_>)| question.is_some_and(|asked| !before.answered.contains(&asked));
+    let replies = after.groups.iter().filter(|(group, _)| is_new(group)).flat_map(|(group, rows)| {
+        rows.keys().map(|row| Mismatch { group: group.clone(), expected: Some(row.clone()), actual: None })
+    });
+    let mut effects = BTreeMap::<Place, Effect>::new();
+    for change in mismatches(before, after, &[]).into_iter().chain(replies) {
+        effects.entry(change.group.0.clone()).or_default().add(&change);
+    }
+    effects
+}

@@ -1,0 +1,196 @@
+//! Judges drawn histories of a model shop, with and without a planted defect, under drawn names, values and dates.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use proptest::prelude::*;
+use serde_json::json;
+
+use crate::*;
+
+const CLIENT: u32 = 1;
+/// The steps of the flow.
+const ORDER: usize = 0;
+const PAY: usize = 1;
+const SHOW: usize = 2;
+
+/// The places at which the effects of the shop can be seen.
+#[derive(Clone, Copy, Debug)]
+enum Window {
+    Tables,
+    Json,
+    Html,
+}
+
+#[derive(Clone, Debug)]
+struct Shop {
+    window: Window,
+    /// The names of its two tables, of three columns and of two states.
+    words: [String; 7],
+    price: i64,
+    date: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Defect {
+    /// An acknowledged order is missing.
+    LostOrder,
+    /// An acknowledged payment has no effect.
+    LostPayment,
+    /// An order is stored twice.
+    SecondOrder,
+    /// The account is charged twice for an order.
+    SecondCharge,
+    /// A failed payment has marked its order as paid, but has not charged the account.
+    HalfPayment,
+}
+
+struct Order {
+    id: u64,
+    number: u64,
+    is_paid: bool,
+}
+
+impl Shop {
+    /// Runs the passes. A disturbed run has `gaps` in its IDs, and the `defect` hits the pass with some number.
+    fn run(&self, passes: &[Pass], chance: u64, gaps: u64, defect: Option<(Defect, u64)>) -> Observation {
+        let (mut orders, mut balance, mut id) = (vec![], 100_000, 0);
+        for pass in passes {
+            let (steps, number) = (pass.acknowledged + usize::from(pass.next == Extent::Whole), pass.number);
+            let has = |wanted: Defect| defect == Some((wanted, number));
+            let is_paid = steps > PAY && !has(Defect::LostPayment);
+            let copies = usize::from(steps > ORDER && !has(Defect::LostOrder)) + usize::from(has(Defect::SecondOrder));
+            for _ in 0..copies {
+                id += 1 + gaps;
+                orders.push(Order { id, number, is_paid });
+            }
+            balance -=
+                self.price * (i64::from(is_paid && !has(Defect::HalfPayment)) + i64::from(has(Defect::SecondCharge)));
+        }
+        self.observe(&orders, balance, chance)
+    }
+
+    fn observe(&self, orders: &[Order], balance: i64, chance: u64) -> Observation {
+        let [table, account, item, state, total, open, paid] = &self.words;
+        let columns = |order: &Order| {
+            let token = (order.id + chance * 1009).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            BTreeMap::from([
+                ("0".to_owned() + item, order.id.to_string()),
+                ("1".to_owned() + item, format!("{token:x}")),
+                ("2".to_owned() + item, (self.date + chance * 7919 + order.id).to_string()),
+                (item.clone(), format!("{item}-{}", order.number)),
+                (state.clone(), if order.is_paid { paid } else { open }.clone()),
+            ])
+        };
+        let (mut observation, rows) = (Observation::default(), orders.iter().map(columns));
+        let question = Question { operation: Operation { client: CLIENT, step: SHOW }, pass: None, round: Round::Read };
+        match self.window {
+            Window::Tables => {
+                for row in rows {
+                    let row: Vec<String> = row.iter().map(|(name, value)| format!("{name}={value}")).collect();
+                    observation.add_row(Source::Table(0), table, &row, &[]);
+                }
+                observation.add_row(Source::Table(0), account, &[format!("{total}={balance}")], &[]);
+            }
+            Window::Json => {
+                let body = json!({ table: rows.collect::<Vec<_>>(), total: balance });
+                observation.add_reply(question, Answer::Success, &body.to_string());
+            }
+            Window::Html => {
+                let cells: Vec<String> = rows.flatten().map(|(name, value)| format!("<{name}>{value}</td>")).collect();
+                observation.add_reply(question, Answer::Success, &format!("{total} {balance} {}", cells.concat()));
+            }
+        }
+        observation
+    }
+
+    fn judge(&self, history: &History, extents: &[Extent], gaps: u64, defect: Option<(Defect, u64)>) -> Judgement {
+        let references =
+            |schedule: &Schedule| Some(Arc::new(self.run(&schedule.passes, schedule.is_varied.into(), 0, None)));
+        let workload = Workload { client: CLIENT, writes: vec![true, true, false], interval: Duration::from_secs(1) };
+        let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+        assert!(profile.evidence().all(|(_, places)| !places.is_empty()));
+        let run = self.run(&history.schedule(extents, false).passes, 2, gaps, defect);
+        judge(&run, history, &profile, &references, Rigour::Confirm)
+    }
+}
+
+fn shops() -> impl Strategy<Value = Shop> {
+    let windows = prop_oneof![Just(Window::Tables), Just(Window::Json), Just(Window::Html)];
+    let words = prop::collection::btree_set("[g-z]{1,8}", 7).prop_map(Vec::from_iter).prop_shuffle();
+    (windows, words, 1..500_i64, prop_oneof![0..100_u64, 0..4_000_000_000_000_u64])
+        .prop_map(|(window, words, price, date)| Shop { window, words: words.try_into().unwrap(), price, date })
+}
+
+/// Returns a history whose passes have `acknowledged` these steps, and the extents of the failed ones.
+fn history(passes: &[(usize, bool)]) -> (History, Vec<Extent>) {
+    let pass = |(number, (acknowledged, _)): (u64, &(usize, bool))| Pass {
+        client: CLIENT,
+        number,
+        acknowledged: *acknowledged,
+        ..Pass::default()
+    };
+    let failed = || passes.iter().enumerate().filter(|(_, (acknowledged, _))| *acknowledged <= PAY);
+    let doubts = failed().map(|(pass, _)| Doubt { pass, redirects: false }).collect();
+    let extents = failed().map(|(_, (_, is_done))| if *is_done { Extent::Whole } else { Extent::Nothing }).collect();
+    (History { passes: (1..).zip(passes).map(pass).collect(), doubts, ..History::default() }, extents)
+}
+
+/// Draws a complete pass, up to three others that may fail, and complete ones again.
+fn passes() -> impl Strategy<Value = Vec<(usize, bool)>> {
+    let complete = |counts| prop::collection::vec(Just((SHOW + 1, false)), counts);
+    (complete(1..4), prop::collection::vec((ORDER..=SHOW + 1, any::<bool>()), 0..4), complete(0..12))
+        .prop_map(|parts| <[_; 3]>::from(parts).concat())
+}
+
+fn harms(judgement: &Judgement) -> Vec<Harm> {
+    judgement.differences.iter().filter(|difference| difference.is_reliable).map(|difference| difference.harm).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 96, max_shrink_iters: 64, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn correct_shop_passes_however_its_failed_steps_have_ended(shop in shops(), passes in passes(), gaps in 0..40_u64) {
+        let (history, extents) = history(&passes);
+        let judgement = shop.judge(&history, &extents, gaps, None);
+        prop_assert!(judgement.is_complete && judgement.differences.is_empty(), "{judgement:?}");
+    }
+
+    #[test]
+    fn defect_of_an_acknowledged_pass_fails(shop in shops(), passes in passes(), gaps in 0..40_u64, defect in 0..4_usize) {
+        let defect = [Defect::LostOrder, Defect::LostPayment, Defect::SecondOrder, Defect::SecondCharge][defect];
+        let (history, extents) = history(&passes);
+        let judgement = shop.judge(&history, &extents, gaps, Some((defect, 1)));
+        // A bag of words cannot tell whose state is missing, so a failed payment can stand in for the lost one.
+        prop_assume!(!matches!((shop.window, defect), (Window::Html, Defect::LostPayment)) || extents.is_empty());
+        prop_assert!(!harms(&judgement).is_empty(), "{judgement:?}");
+    }
+
+    #[test]
+    fn harm_is_named_by_the_nearest_reference(shop in shops(), count in 2..9_usize) {
+        let shop = Shop { window: Window::Tables, ..shop };
+        let harm = |defect, last| {
+            let (history, extents) = history(&[vec![(SHOW + 1, false); count], vec![last]].concat());
+            harms(&shop.judge(&history, &extents, 1, Some((defect, count as u64 + 1)))).first().copied()
+        };
+        let complete = (SHOW + 1, false);
+        prop_assert_eq!(harm(Defect::LostOrder, complete), Some(Harm::Lost));
+        prop_assert_eq!(harm(Defect::LostPayment, complete), Some(Harm::Lost));
+        prop_assert_eq!(harm(Defect::SecondOrder, complete), Some(Harm::Duplicated));
+        prop_assert_eq!(harm(Defect::SecondCharge, complete), Some(Harm::Duplicated));
+        prop_assert_eq!(harm(Defect::HalfPayment, (PAY, true)), Some(Harm::Partial));
+    }
+
+    #[test]
+    fn long_outage_hides_no_loss(shop in shops(), outage in prop::collection::vec((Just(ORDER), any::<bool>()), 20..60)) {
+        let passes = [vec![(SHOW + 1, false)], outage, vec![(SHOW + 1, false)]];
+        let (history, extents) = history(&passes.concat());
+        let correct = shop.judge(&history, &extents, 3, None);
+        prop_assert!(correct.is_complete && correct.differences.is_empty(), "{correct:?}");
+        let broken = shop.judge(&history, &extents, 3, Some((Defect::LostOrder, 1)));
+        prop_assert!(!harms(&broken).is_empty() || !broken.is_complete, "{broken:?}");
+        prop_assert!(matches!(shop.window, Window::Html) || harms(&broken).contains(&Harm::Lost), "{broken:?}");
+    }
+}
