@@ -75,12 +75,12 @@ fn kept_finding_is_hidden_only_while_its_failure_mode_is_open() {
 }
 
 #[test]
-fn failure_mode_does_not_warn_of_a_finding_that_its_origin_knows() {
+fn fixed_failure_mode_tolerates_only_the_findings_that_its_origin_knows() {
     let project = Project::new();
     project.run(TEST, 101, &[]);
     let summary: Value = serde_json::from_str(&project.read("out/cargo-tumult/rust-planted/summary.json")).unwrap();
     let prevent = TEST.replace("planted", "fm_002::prevent");
-    for (kept, (key, value), warns) in [
+    for (kept, (key, value), is_unknown) in [
         ("FM_002", ("accepted", "it is short"), false),
         ("FM_002", ("open", "FM_001"), false),
         ("FM_002", ("open", "FM_005"), true),
@@ -90,7 +90,8 @@ fn failure_mode_does_not_warn_of_a_finding_that_its_origin_knows() {
         other[key] = value.into();
         let own = json!({ "symptom": "the lease was stolen", "stop": "none", "open": kept });
         project.write(KNOWN, &json!({ "version": 1, "findings": [own, other] }).to_string());
-        assert_eq!(project.run(&prevent, 0, &["1 passed"]).contains("they fail in another way"), warns);
+        let output = project.run(&prevent, if is_unknown { 101 } else { 0 }, &[]);
+        assert_eq!(output.contains("they fail in another way"), is_unknown, "{output}");
     }
 }
 
@@ -142,10 +143,10 @@ fn pin_is_stale_if_its_work_is_gone() {
     project.run(&TEST.replace("planted", "gives_up"), 101, &["the call failed"]);
     let summary: Value = serde_json::from_str(&project.read("out/cargo-tumult/rust-gives_up/summary.json")).unwrap();
     let token = summary["findings"]["list"][0]["token"].as_str().unwrap();
-    for (mode, warns) in [("fm_003", false), ("fm_004", true)] {
+    for (mode, status) in [("fm_003", 0), ("fm_004", 101)] {
         project.write(&format!("pins/cargo-tumult/findings__rust__{mode}__repro.txt"), token);
-        let output = project.run(&TEST.replace("planted", &format!("{mode}::prevent")), 0, &["1 passed"]);
-        assert_eq!(output.contains("which no case of the search does any more"), warns, "{output}");
+        let output = project.run(&TEST.replace("planted", &format!("{mode}::prevent")), status, &[]);
+        assert_eq!(output.contains("which no case of the search does any more"), status != 0, "{output}");
     }
 }
 

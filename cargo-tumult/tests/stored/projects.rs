@@ -22,7 +22,9 @@ fn accepted_findings_of_rust_tests_stay_known() {
 fn accepted_findings_of_files_and_programs_stay_known() {
     let sandbox = Sandbox::of("139c9009");
     let prefix = "cd project; TUMULT_REGRESSIONS=$PWD/../accepted tumult";
-    for name in files().1 {
+    // Its accepted repetition of a call was harmless only while nothing compared the number in its read.
+    sandbox.run(&format!("{prefix} run charge.toml"), 1, &["WRONG_EFFECT", "gets `2`"]);
+    for name in files().1.into_iter().filter(|name| name != "charge") {
         let known = format!("139c9009/accepted/experiment-files/experiment__{}.findings.json", name.replace('-', "_"));
         let entries = json(&stored(&known))["findings"].take();
         let reasons: Vec<_> =

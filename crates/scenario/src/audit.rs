@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::data::Dumps;
 use crate::fault::FaultKind;
 use tumult_base::{Time, VecMap, VecSet};
+use tumult_oracle::{Look, Question};
+use tumult_runtime::runtime::Failure;
 
 /// The methods of HTTP that only ask for data.
 pub const SAFE_METHODS: [&str; 6] = ["GET", "HEAD", "OPTIONS", "PROPFIND", "QUERY", "REPORT"];
@@ -92,6 +95,19 @@ pub struct Observations {
     pub down: VecMap<u32, String>,
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
+    /// The state of the system after these flows, unless other clients have changed it too.
+    pub last_state: Option<LastState>,
+    /// All failures that the search has found in the run, the gravest first.
+    pub findings: Vec<Failure>,
+}
+
+/// The state of a system after its workload and its background work, and before the last questions of its clients.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LastState {
+    /// Its time.
+    pub at: Time,
+    /// The data of the servers.
+    pub dumps: Dumps,
 }
 
 /// A sequence of requests that a client sends again and again, with other values each time.
@@ -103,9 +119,11 @@ pub struct Flow {
     pub steps: Vec<Step>,
     /// The passes of the workload, in the order in which they have begun.
     pub passes: Vec<Pass>,
-    /// Passes that end early on purpose, to show the data after each step. Only an undisturbed run has them.
-    pub controls: Vec<Pass>,
-    /// Whether the client may have sent further writes: other attempts of a step, or its setup for a second login.
+    /// The usual time between two of them.
+    pub interval: Duration,
+    /// The replies to the questions at the end of the run. One that is no evidence, such as a denial, is missing.
+    pub replies: VecMap<Question, Reading>,
+    /// Whether the client has sent a write several times within one step.
     pub has_repetitions: bool,
 }
 
@@ -118,6 +136,8 @@ pub struct Step {
     pub is_read: bool,
     /// Whether it names the data of its own pass, unlike a request for a list.
     pub is_specific: bool,
+    /// Whether it has been a write with a redirect.
+    pub redirects: bool,
 }
 
 /// One execution of a flow. It ends at its first failure.
@@ -129,32 +149,20 @@ pub struct Pass {
     pub sent: Vec<Range<Time>>,
     /// The reply to the last of them, if that has failed.
     pub failure: Option<Reading>,
-    /// The replies to its reads at the end of the run.
-    pub readings: Readings,
-    /// The repetition of its failed step after these reads.
-    pub retry: Option<Retry>,
+    /// Whether that step has failed only after a redirect.
+    pub is_redirected: bool,
+    /// Whether its client has repeated its setup before it.
+    pub follows_setup: bool,
+    /// The questions about it at the end of the run.
+    pub look: Look,
 }
-
-/// The repetition of a failed step.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Retry {
-    /// Its reply, if it has failed again.
-    pub failure: Option<Reading>,
-    /// The replies to the reads after its success.
-    pub readings: Readings,
-}
-
-/// Replies, by the index of their step.
-pub type Readings = VecMap<usize, Reading>;
 
 /// The reply to a step.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Reading {
     /// Its kind.
     pub answer: Answer,
-    /// Those of its words that the flow itself has written. Times and generated IDs are never among them.
-    pub echo: VecSet<String>,
-    /// Its description.
+    /// The whole reply to a question that has succeeded, and otherwise the description of the failure.
     pub text: String,
 }
 

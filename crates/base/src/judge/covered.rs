@@ -30,6 +30,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
                 counted(operations, "operation")
             )
         }),
+        list("compared", subjects(Obligation::Compared)),
         list("unexpected replies", unexpected.collect()),
         list("unfinished clients", subjects(Obligation::UnfinishedClients)),
         list("excused", subjects(Obligation::ExcusedCrashes)),

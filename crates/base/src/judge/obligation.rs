@@ -85,6 +85,8 @@ obligations! {
     Search => EveryRun(Inconclusive), Some("incomplete-searches");
     /// The workload of a fixed failure mode still does the work in which its pin has shown the bug.
     PinnedWork => EveryRun(Inconclusive), None;
+    /// A reply, a store or a call shows the effect of each write, in a test that declares no check.
+    Evidence => EveryRun(Inconclusive), Some("unchecked-outcomes");
     /// A run ends within the limits of real time.
     RealTime => EveryRun(Inconclusive), Some("long-runs");
 
@@ -179,6 +181,8 @@ obligations! {
     ExcusedCrashes => Counted, None;
     /// The calls that the simulation refused.
     Refusals => Counted, None;
+    /// The writes of the workload, each with the places at which it was compared.
+    Compared => Counted, None;
     /// The behaviour that the test could have explored.
     Omissions => Counted, None;
     /// The runs of a search that have ended a suite early.

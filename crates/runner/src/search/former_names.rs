@@ -20,7 +20,37 @@ pub(super) fn former_wording(text: &str) -> String {
     text.replacen(&format!("{id} {title}"), &format!("{FORMER_RETRY} {title}"), 1)
 }
 
+/// Returns the symptom under which commit 139c9009 has listed a failure for review, if it never failed a run for it.
+pub(super) fn former_review(symptom: &str) -> Option<String> {
+    const LOSS: &str = "LOST_EFFECT an acknowledged request lacks its `";
+    let is_change = |effect: &str| effect.starts_with("UPDATE ") || effect.starts_with("DELETE FROM ");
+    let is_listed = symptom.strip_prefix(LOSS).is_some_and(is_change)
+        || symptom
+            .strip_prefix("DUPLICATED one request repeats its `")
+            .is_some_and(|effect| !effect.starts_with("INSERT "));
+    let (_, title) = symptom.split_once(' ').filter(|_| is_listed)?;
+    Some(format!("Outcome: {}", title.replace(|c: char| c.is_ascii_digit(), "")))
+}
+
 /// Returns a stored value of `--faults` with the current names.
 pub fn current_faults(stored: &str) -> String {
     stored.replace("slow-disk", "disk-slow")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_failure_that_used_to_be_listed_has_a_former_review() {
+        let review = former_review("DUPLICATED one request repeats its `POST /v2/*`");
+        assert_eq!(review.as_deref(), Some("Outcome: one request repeats its `POST /v/*`"));
+        for failure in [
+            "DUPLICATED one request repeats its `INSERT INTO jobs`",
+            "LOST_EFFECT an acknowledged request lacks its `POST /mails`",
+            "PARTIAL_EFFECT `PUT /notes` is left half done",
+        ] {
+            assert_eq!(former_review(failure), None, "{failure}");
+        }
+    }
 }

@@ -52,6 +52,8 @@ pub(crate) struct Runner<'a> {
     pub(super) passes_over_unsupported: bool,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
+    /// The symptom that is the failure of a run with several findings.
+    pub(super) wanted: Option<String>,
     /// Judges the disturbed runs of an ordinary test.
     pub(super) comparison: Option<Arc<Comparison>>,
     /// Stages and judges the runs that have a race.
@@ -84,6 +86,7 @@ impl<'a> Runner<'a> {
             stops_at_failure: false,
             passes_over_unsupported: false,
             symptoms: None,
+            wanted: None,
             comparison: None,
             races: Some(Arc::default()),
             restarts: Arc::default(),
@@ -108,6 +111,7 @@ impl<'a> Runner<'a> {
             stops_at_failure: self.stops_at_failure,
             passes_over_unsupported: self.passes_over_unsupported,
             symptoms: self.symptoms,
+            wanted: self.wanted.clone(),
             comparison: self.comparison.clone(),
             races: self.races.clone(),
             restarts: Arc::clone(&self.restarts),

@@ -117,6 +117,10 @@ fn length_flaw(declared: &Declared) -> Option<String> {
 impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
     fn run_phases(&mut self, epilogue: impl FnOnce(&mut Sim)) {
+        self.x.start();
+        if let Some(last_pass) = self.x.begin_schedule() {
+            self.follow_schedule(last_pass, epilogue);
+        }
         self.in_phase(Phase::Baseline, Self::baseline);
         if !self.facts.failed_before_fault && !self.x.has_failed() {
             self.in_phase(Phase::During, Self::during);
@@ -133,6 +137,27 @@ impl Pipeline<'_, '_> {
         }
         // A failed run makes no further progress.
         self.facts.stopped_early = self.x.has_failed();
+    }
+
+    /// Makes a reference for a search. It has the triggers of DURING, but takes no samples and has no verdict.
+    fn follow_schedule(&mut self, last_pass: Time, epilogue: impl FnOnce(&mut Sim)) -> ! {
+        let during = self.warm_at() + self.x.declared.baseline;
+        if during < last_pass && self.x.advance_to(during) {
+            let triggers = self.x.triggers().to_vec();
+            self.x.arm_triggers(&triggers);
+            let end = last_pass.min(during + self.x.declared.during);
+            self.x.advance_to(end);
+            self.x.heal_faults();
+        }
+        epilogue(self.x);
+        self.x.fail_at(self.x.now(), Cause::Undecided { what: "the run is only a reference".into() })
+    }
+
+    /// Returns the end of the warm-up.
+    fn warm_at(&self) -> Time {
+        let declared = &self.x.declared;
+        let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
+        self.x.ready_at() + slowest * declared.warmup
     }
 
     fn in_phase(&mut self, phase: Phase, go: impl FnOnce(&mut Self)) {
@@ -152,10 +177,8 @@ impl Pipeline<'_, '_> {
     }
 
     fn baseline(&mut self) {
-        let declared = &self.x.declared;
-        let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
-        let warm = self.x.ready_at() + slowest * declared.warmup;
-        let end = warm + declared.baseline;
+        let warm = self.warm_at();
+        let end = warm + self.x.declared.baseline;
         self.sample_until(end);
         self.check_hypotheses(ProbeMode::Before);
         let end = self.wait_for_readings(end);

@@ -3,13 +3,17 @@
 use std::time::Duration;
 
 use super::{PlannedFaultInternals as _, Process, Sim};
-use crate::audit::{Audit, Flow, Observations, Stop, Tolerance};
+use crate::audit::{Audit, Flow, LastState, Observations, Stop, Tolerance};
+use crate::data::Scope;
 use crate::fault::{Outcome, Profile, When};
 use tumult_base::{ProcessId, Time};
+use tumult_oracle::Schedule;
 
 /// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
+
+type Follow = Box<dyn Fn(&Schedule)>;
 
 /// The state of a run that concerns its audit.
 #[derive(Default)]
@@ -21,6 +25,9 @@ pub struct AuditState {
     pub dependencies: Vec<Process>,
     /// Returns whether all flows have worked since a time. Only a test without checks of its own has it.
     pub works_since: Option<Box<dyn Fn(Time) -> bool>>,
+    /// Hands a schedule to the clients, if they can follow one.
+    pub follow: Option<Follow>,
+    last_state: Option<LastState>,
     /// The time at which the workload has ended.
     idle_since: Option<Time>,
 }
@@ -67,6 +74,18 @@ impl Sim {
         self.advance_to(limit)
     }
 
+    /// Lets the clients of a reference begin their schedule. Returns the time of its last pass; `None` for any other run.
+    pub(crate) fn begin_schedule(&self) -> Option<Time> {
+        let (schedule, follow) = self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
+        follow(schedule);
+        Some(self.now() + schedule.passes.iter().map(|pass| pass.at).max().unwrap_or_default())
+    }
+
+    /// Reads the data of all servers for the audit.
+    pub(super) fn keep_last_state(&mut self) {
+        self.audit.last_state = Some(LastState { at: self.now(), dumps: self.read_data(|_| true, Scope::Rows) });
+    }
+
     /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search.
     pub(crate) fn can_end_early(&self) -> bool {
         let is_brief = self.config.search.audit == Some(Audit::Brief) && self.has_searched_fault();
@@ -92,7 +111,7 @@ impl Sim {
         if self.config.search.site.is_none() && self.config.search.audit.is_none() {
             return Observations::default();
         }
-        let flows = std::mem::take(&mut self.audit.flows);
+        let (flows, last_state) = (std::mem::take(&mut self.audit.flows), self.audit.last_state.take());
         let mut budgets = self.profiles().map(|profile| self.complete(profile).budget).chain(self.complete_budget());
         let is_over_budget = budgets.any(|budget| self.excess_over(&budget).is_some());
         let down = self.processes().into_iter().filter_map(|it| Some((it.0, self.why_down(it, faults)?))).collect();
@@ -112,6 +131,8 @@ impl Sim {
             calm_since: calm_since(faults).unwrap_or_default(),
             down,
             flows,
+            last_state,
+            findings: vec![],
         }
     }
 

@@ -41,7 +41,7 @@ fn of_servers(config: &SimConfig) -> Option<SimConfig> {
 fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search =
         SearchOptions { style: Style::AsIs, budgeted: false, lists_requests: config.needs_tap(), ..options(config) };
-    (search.skips_random_faults, search.audit) = (false, None);
+    (search.skips_random_faults, search.audit, search.schedule) = (false, None, None);
     search.redraws = search.split_redraws().0.to_vec();
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();

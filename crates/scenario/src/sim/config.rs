@@ -106,6 +106,8 @@ pub struct SearchOptions {
     pub site: Option<FaultSite>,
     /// Set if the run is compared with an undisturbed one.
     pub audit: Option<crate::audit::Audit>,
+    /// Set if the run is a reference, whose clients follow this schedule.
+    pub schedule: Option<Box<tumult_oracle::Schedule>>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

@@ -89,6 +89,12 @@ pub trait SimInternals {
     /// Returns the audit that the search asks for.
     fn audit(&self) -> Option<Audit>;
 
+    /// Returns the schedule that the run follows, if it is a reference of that audit.
+    fn reference_schedule(&self) -> Option<&tumult_oracle::Schedule>;
+
+    /// Reads the data of all servers for that audit.
+    fn keep_state_for_audit(&mut self);
+
     /// Returns the facts that a test can add to that audit.
     fn audit_state(&mut self) -> &mut AuditState;
 
@@ -234,6 +240,14 @@ impl SimInternals for Sim {
 
     fn audit(&self) -> Option<Audit> {
         self.config.search.audit
+    }
+
+    fn reference_schedule(&self) -> Option<&tumult_oracle::Schedule> {
+        self.config.search.schedule.as_deref()
+    }
+
+    fn keep_state_for_audit(&mut self) {
+        self.keep_last_state();
     }
 
     fn audit_state(&mut self) -> &mut AuditState {

@@ -36,7 +36,7 @@ pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: 
     if let Some(effects) = &client.effects {
         jobs::run(effects, results);
     }
-    audit::read_back(client, results);
+    audit::answer_questions(client, results);
 }
 
 /// Starts a request at each interval. A client that waited for each answer would send few requests during an outage, and
@@ -63,8 +63,11 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let mut next = Instant::now() + every / 2;
     while !results.read(|results| results.is_over) {
         thread::sleep(next.saturating_duration_since(Instant::now()));
+        if let Some(script) = results.read(|results| results.audit.script.clone()) {
+            return audit::follow(client, results, &script);
+        }
         next = next.max(Instant::now()) + every / fault::load_factor();
-        audit::log_in_again(client, results);
+        let follows_setup = audit::log_in_again(client, results);
         let (number, begun, results) = (results.read(|results| results.begun + 1), time::now(), results.clone());
         results.update(|results| {
             results.begun = number;
@@ -72,6 +75,7 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
         });
         thread::spawn(move || {
             let mut pass = results.read(|results| PassState::new(number, &results.captures, &results.browser));
+            pass.pass.follows_setup = follows_setup;
             let flow = |_: &[_]| client.request.send(&mut pass).inspect_err(|it| judge(&results, number, it));
             let ended = timed(&results, Some(number), begun, flow);
             record(&results, ended, Some(pass));

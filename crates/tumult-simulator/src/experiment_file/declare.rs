@@ -54,11 +54,14 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     }
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
-    audit::allow_early_end(x, definition, clients.values().cloned().collect());
+    audit::declare(x, definition, clients.values().cloned().collect());
 
     run_with_epilogue(x, |sim| {
+        if sim.reference_schedule().is_some() {
+            return audit::collect(sim, definition, &clients.values().collect::<Vec<_>>());
+        }
         let audited: Vec<_> = clients.values().filter(|_| first.get().is_none()).collect();
-        audit::await_recovery(sim, definition, &audited);
+        audit::await_recovery(sim, &audited);
         for results in clients.values() {
             results.update(|results| results.is_over = true);
         }
@@ -74,7 +77,7 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         while others.iter().any(|name| sim.is_running(sim.process_named(name)))
             && sim.advance_to(sim.now() + post / read_back::STEPS)
         {}
-        audit::collect(sim, &audited);
+        audit::collect(sim, definition, &audited);
         let found = surprises::forbidden(sim, definition);
         unplanned.update(|lines| *lines = found);
     });

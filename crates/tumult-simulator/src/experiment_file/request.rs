@@ -20,8 +20,8 @@ use super::session::Session;
 use super::{http, tcp};
 use crate::programs::Needs;
 
-/// Maximum length of an answer that is read, in bytes.
-pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
+/// Maximum length of an answer, in bytes.
+const ANSWER_LEN_MAX: u64 = 64 << 20;
 /// Maximum number of characters of an answer that an error quotes.
 const QUOTED_LEN_MAX: usize = 200;
 
@@ -212,7 +212,9 @@ pub(super) fn quoted(answer: &str) -> String {
 
 pub(super) fn read_all(source: impl Read) -> io::Result<String> {
     let mut bytes = vec![];
-    source.take(ANSWER_LEN_MAX).read_to_end(&mut bytes)?;
+    if source.take(ANSWER_LEN_MAX + 1).read_to_end(&mut bytes)? as u64 > ANSWER_LEN_MAX {
+        return Err(io::Error::other(format!("the answer exceeds {} MiB; ask for less", ANSWER_LEN_MAX >> 20)));
+    }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -265,9 +267,7 @@ fn wait(child: &mut Child, deadline: Instant) -> io::Result<(ExitStatus, String,
 
 fn in_background(stream: Option<impl Read + Send + 'static>) -> mpsc::Receiver<io::Result<String>> {
     let (sender, receiver) = mpsc::channel();
-    let mut stream = stream.expect("the stream is a pipe");
-    // The rest is discarded, so that the child can end.
-    let mut read = move || read_all(&mut stream).and_then(|text| io::copy(&mut stream, &mut io::sink()).map(|_| text));
-    thread::spawn(move || sender.send(read()));
+    let stream = stream.expect("the stream is a pipe");
+    thread::spawn(move || sender.send(read_all(stream)));
     receiver
 }

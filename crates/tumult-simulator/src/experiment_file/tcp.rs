@@ -6,7 +6,10 @@ use std::time::{Duration, Instant};
 
 use regex_lite::Regex;
 
-use super::request::{ANSWER_LEN_MAX, Answer};
+use super::request::Answer;
+
+/// Maximum number of bytes in which `expect` is looked for. Each read searches all of them again.
+const ANSWER_LEN_MAX: usize = 1 << 20;
 
 /// The time for which a client waits for the rest of a line that matches already.
 const SILENCE: Duration = Duration::from_millis(50);
@@ -29,7 +32,7 @@ pub(super) fn ask(address: &str, sent: &str, pattern: Option<&Regex>, deadline: 
     stream.set_write_timeout(Some(time_left().ok_or(ErrorKind::TimedOut)?))?;
     stream.write_all(sent.as_bytes())?;
     let (mut answer, mut buffer, mut last_byte) = (vec![], [0; 4096], Instant::now());
-    while let Some((pattern, left)) = pattern.zip(time_left()).filter(|_| (answer.len() as u64) < ANSWER_LEN_MAX) {
+    while let Some((pattern, left)) = pattern.zip(time_left()).filter(|_| answer.len() < ANSWER_LEN_MAX) {
         let progress = Progress::of(pattern, &String::from_utf8_lossy(&answer));
         match progress {
             Progress::Open => stream.set_read_timeout(Some(left))?,

@@ -93,17 +93,60 @@ fn crashed_first_start_may_wait_for_its_lock_to_expire() {
 }
 
 #[test]
-fn rows_are_counted_without_a_read() {
+fn rows_are_compared_without_a_read() {
     let shop = |options: &str| {
         let text = changed(&races::file("ship/{n}", options), "search = 'races'", "spare = ['db', 'web']");
         search(&text, &[FAIL_FAST])
     };
-    shop("autocommit").assert_finding("PARTIAL_EFFECT", "`INSERT INTO users`, but not `INSERT INTO jobs`");
+    shop("autocommit").assert_finding("PARTIAL_EFFECT", "`jobs` lacks (name=");
     shop("optimistic").assert_finding("LOST_EFFECT", "lacks its `INSERT INTO ");
-    let logged = shop("optimistic log");
-    assert!(logged.code == 0 && logged.report.contains("a bug unless `UPDATE accounts`"), "{}", logged.report);
+    shop("optimistic log").assert_finding("LOST_EFFECT", "lacks its `INSERT INTO ");
     shop("resend").assert_finding("DUPLICATED", "on reply \"COMMIT\"");
-    assert_clean(&shop(""));
+    let correct = shop("");
+    assert_clean(&correct);
+    let summary = fs::read_to_string(correct.folder.join("out/experiment-files/races/summary.json")).unwrap();
+    assert!(summary.contains("`POST /ship/{n}` by `jobs` and `users`"), "{summary}");
+}
+
+#[test]
+fn write_is_seen_whatever_its_statement_says() {
+    for path in ["indirect/{n}", "deposit"] {
+        let shop = |options: &str| {
+            let text = changed(&races::file(path, options), "search = 'races'", "spare = ['db', 'web']");
+            search(&text, &[FAIL_FAST, ("TUMULT_FOCUS", "COMMIT")])
+        };
+        shop("lock optimistic").assert_finding("LOST_EFFECT", "an acknowledged request lacks its ");
+        shop("lock resend").assert_finding("DUPLICATED", "one request repeats its ");
+        assert_clean(&shop("lock"));
+    }
+}
+
+#[test]
+fn whole_reply_is_compared() {
+    let stock = |options: &str| {
+        let text = changed(&notes(options), "'first'", r#"'{"n": 1}'"#);
+        search(&changed(&text, "'second'", r#"'{"n": 250}'"#), &[FAIL_FAST])
+    };
+    stock("lazy padded").assert_finding("_EFFECT", "250");
+    stock("lazy").assert_finding("WRONG_EFFECT", r#"gets `{"n": 1}`"#);
+    assert_clean(&stock("stamped"));
+}
+
+#[test]
+fn metrics_of_a_probe_are_no_data() {
+    let probe = "[[probes]]\nname = 'monitor'\nrequest.http = 'http://web:8000/metrics/'\n";
+    assert_clean(&search(&(notes("") + probe), &[("TUMULT_FOCUS", "PUT")]));
+}
+
+#[test]
+fn each_loss_in_a_run_is_a_finding() {
+    let second = "{ http = 'http://web:8000/{session}/other-{n}', send = 'third' },\n\
+                  { http = 'http://web:8000/{session}/other-{n}' },\n]\n";
+    let text = notes("unsynced").strip_suffix("]\n").unwrap().to_owned() + second;
+    let found = findings(&search(&text, &[("TUMULT_FOCUS", "GET")]));
+    let symptoms = found["list"].as_array().unwrap().iter().map(|finding| finding["key"]["symptom"].as_str().unwrap());
+    let losses: Vec<&str> = symptoms.filter(|symptom| symptom.starts_with("LOST_EFFECT")).collect();
+    assert!(["/{n}`", "/other-{n}`"].iter().all(|read| losses.iter().any(|loss| loss.contains(read))), "{losses:?}");
 }
 
 #[test]
@@ -126,27 +169,28 @@ fn call_that_fails_after_its_work_leaves_nothing_half_done() {
 }
 
 #[test]
-fn repeated_call_is_listed_unless_it_has_the_same_key_and_fails_if_a_read_shows_it() {
+fn repeated_call_fails_unless_it_has_the_same_key_or_its_receiver_shows_that_it_was_ignored() {
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/charges.py");
-    let shop = |options: &str, expect: &str| {
+    let shop = |options: &str, read: &str| {
         let text = format!(
             "title = 'charges'\nspare = ['bank', 'shop']\nphases = {{ warmup = '0s', baseline = '3s', during = '4s' }}\n\
              [[machines]]\nname = ['bank', 'shop']\ncommand = 'python3 -S charges.py {{machine}} {options}'\n\
              files.'/charges.py' = '{source}'\nready.port = 8000\n\
              [[workload]]\nname = 'user'\nevery = '1s'\n\
-             request = [{{ http = 'http://shop:8000/{{n}}', method = 'POST' }}, {{ http = 'http://shop:8000/{{n}}', expect = '{expect}' }}]"
+             request = [{{ http = 'http://shop:8000/{{n}}', method = 'POST' }}, {read}]"
         );
         search(&text, &[FAIL_FAST, ("TUMULT_FOCUS", "POST")])
     };
-    for (options, is_listed) in [("", true), ("new-key", true), ("same-key", false)] {
-        let ran = shop(options, ".");
-        assert!(
-            ran.code == 0 && ran.report.contains("one request repeats its `POST /*`") == is_listed,
-            "{}",
-            ran.report
-        );
+    for options in ["", "new-key"] {
+        shop(options, "").assert_finding("DUPLICATED", "one request repeats its `POST /*`");
     }
-    shop("", "^1$").assert_finding("WRONG_EFFECT", "gets `2`");
+    shop("same-key deaf", "").assert_finding("LOST_EFFECT", "lacks its `POST /*`");
+    let with_key = shop("same-key", "");
+    assert!(with_key.code == 0 && with_key.report.contains("no new failure mode\n"), "{}", with_key.report);
+    let read = "{ http = 'http://shop:8000/{n}' }";
+    shop("", read).assert_finding("WRONG_EFFECT", "gets `2`");
+    let ignored = shop("once", read);
+    assert!(ignored.code == 0 && ignored.report.contains("no new failure mode\n"), "{}", ignored.report);
 }
 
 #[test]
@@ -156,11 +200,10 @@ fn flow_that_shows_nothing_does_not_pass_silently() {
     broken.assert_fails_with(&["fails without any fault of the search: no `third`"]);
     assert!(!broken.report.contains("no new failure mode"), "{}", broken.report);
     briefly("<session>.+", "<session>none").assert_fails_with(&["because its setup fails"]);
-    let blind = briefly("{n}' }", "{n}', only_reads = false }");
-    assert!(blind.code == 0 && blind.report.contains("nothing shows whether `POST "), "{}", blind.report);
+    briefly("{n}' }", "{n}', only_reads = false }").assert_fails_with(&["nothing shows whether `POST "]);
     let half = briefly("'second'", "'first'");
     let is_named = |method: &str| half.report.contains(&format!("nothing shows whether `{method} "));
-    assert!(half.code == 0 && is_named("PUT") && !is_named("POST"), "{}", half.report);
+    assert!(half.code == 1 && is_named("PUT") && !is_named("POST"), "{}", half.report);
 }
 
 #[test]

@@ -10,7 +10,7 @@ charges: dict[str, set[str]] = {}
 
 def bank(method: str, path: str, key: str) -> str:
     if method == "POST":
-        charges.setdefault(path, set()).add(key or os.urandom(8).hex())
+        charges.setdefault(path, set()).add(path if "once" in OPTIONS else key or os.urandom(8).hex())
     return str(len(charges.get(path, ())))
 
 
@@ -22,7 +22,7 @@ def shop(method: str, path: str, _: str) -> str:
         try:
             connection.connect((b"bank", 8000))
             connection.sendall(f"{method} {path} HTTP/1.1\r\n{header}\r\n".encode())
-            if reply := connection.recv(4096).decode():
+            if " 200 " in (reply := connection.recv(4096).decode()) or reply and "deaf" in OPTIONS:
                 return reply.split()[-1]
         except OSError:
             pass

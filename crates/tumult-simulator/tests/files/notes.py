@@ -7,6 +7,7 @@ import time
 
 OPTIONS = set(sys.argv[1:])
 SESSION = os.urandom(8).hex()
+WRITES: list[str] = []
 
 
 def sync(path: str) -> None:
@@ -21,22 +22,34 @@ def save(name: str, text: str) -> None:
     with open(draft, "w") as file:
         file.write(text)
     sync(draft)
+    is_new = not os.path.exists(name)
     os.rename(draft, name)
-    sync(".")
+    if is_new or "lazy" not in OPTIONS:
+        sync(".")
+
+
+def show(name: str) -> str:
+    text = open(name).read()
+    if "stamped" in OPTIONS:
+        return f'{{"note": {text}, "at": {time.time()}, "nonce": "{os.urandom(3).hex()}"}}'
+    return "." * 1_100_000 + text.replace(" ", "") if "padded" in OPTIONS else text
 
 
 def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
     if session == "login":
         return 200, SESSION
+    if session == "metrics":
+        return 200, f"writes {len(WRITES)}"
     if session != SESSION and "sessions" in OPTIONS:
         return 401, ""
     if method == "GET":
-        return (200, open(name).read()) if os.path.exists(name) else (404, "")
+        return (200, show(name)) if os.path.exists(name) else (404, "")
     if method == "POST" and "reserves" in OPTIONS:
         if os.path.exists(f"{name}.taken"):
             return 409, ""
         save(f"{name}.taken", "")
     save(name, text)
+    WRITES.append(name)
     return 200, ""
 
 
@@ -61,7 +74,9 @@ while True:
         method, path = request.split()[:2]
         text = request.partition("\r\n\r\n")[2] or ("" if method == "GET" else os.read(descriptor, 4096).decode())
         status, body = handle(method, *path.split("/")[1:], text)
-        os.write(descriptor, f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        reply = f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+        while reply:
+            reply = reply[os.write(descriptor, reply) :]
     except (ConnectionError, ValueError):
         pass
     os.close(descriptor)

@@ -128,6 +128,10 @@ def order(db: Database, name: str) -> None:
     db(f"INSERT INTO jobs VALUES ('{name}')")
 
 
+def indirect(db: Database, name: str) -> None:
+    db(f"WITH added AS (INSERT INTO jobs VALUES ('{name}') RETURNING name) SELECT name FROM added")
+
+
 def ship(db: Database, name: str) -> None:
     db(f"INSERT INTO users VALUES ('{name}')")
     order(db, name)

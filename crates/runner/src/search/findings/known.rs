@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Key, Standing, Stop, modes};
 use crate::search::artifacts::shown;
+use crate::search::former_names::former_review;
 use crate::search::pins::file_name;
 use crate::search::subject::Subject;
 use tumult_base::{Error, Kind};
@@ -127,7 +128,8 @@ impl Known {
 
     /// Returns the standing of a finding, if it is known.
     pub fn standing_of(&self, key: &Key) -> Option<Standing> {
-        self.entries.iter().find(|entry| entry.key().covers(key))?.standing()
+        let former = former_review(&key.symptom).map(|symptom| Key { symptom, work: None, stop: key.stop });
+        self.entries.iter().find(|entry| former.iter().chain([key]).any(|key| entry.key().covers(key)))?.standing()
     }
 
     /// Says why a finding is new although the file has an entry for it.

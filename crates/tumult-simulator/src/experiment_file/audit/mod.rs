@@ -1,16 +1,18 @@
-//! Records the flows of a file for the checks of `search = "auto"`, which compare them with those of an undisturbed run.
+//! Records the flows of a file for the checks of `search = "auto"`, which compare them with those of fault-free runs.
 //!
-//! After POST, each client keeps sending until its flow works. Then it repeats the `reads` of the passes around the faults.
-//! `steps` tells reads from writes.
+//! After POST, each client keeps sending until its flow works. In a `reference`, it follows a schedule instead. Once the
+//! background work is done, the servers are read, and the clients repeat their `reads`. `steps` tells reads from writes.
 
 mod reads;
+mod reference;
 mod steps;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_base::VecSet;
-use tumult_scenario::audit::{self, Audit, Flow, Pass, Reading};
+use tumult_base::VecMap;
+use tumult_oracle::{Look, Question, Round, Schedule};
+use tumult_scenario::audit::{self, Flow, Pass, Reading};
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Observed, Sim, Time, time};
 
@@ -20,7 +22,8 @@ use super::placeholders::Capture;
 use super::request::{Answer, Failed, Reason, send};
 use super::results::Results;
 use super::session::Session;
-pub(super) use reads::read_back;
+pub(super) use reads::answer_questions;
+pub(super) use reference::follow;
 
 /// The interval at which a wait looks at its condition.
 const POLL: Duration = Duration::from_millis(100);
@@ -32,45 +35,50 @@ const LOGIN_PAUSE: Duration = Duration::from_secs(20);
 pub(super) struct Record {
     /// The passes that have ended, by their numbers.
     pub(super) passes: BTreeMap<u64, PassState>,
-    /// Set at the end of POST, if the search wants an audit.
-    task: Option<Task>,
+    /// In a reference, the passes that it must send.
+    pub(super) script: Option<Schedule>,
+    /// Whether it answers questions after its last request.
+    is_questioned: bool,
+    /// Whether they include the reads that name no pass.
+    reads_shared_data: bool,
+    /// Whether the workload is over, and failures of the flow are the system's last word.
+    is_recovering: bool,
     /// The time at which the setup was last repeated.
     logged_in_at: Option<Time>,
-    /// Whether a pass has logged in again for its final reads.
-    has_repeated_logins: bool,
-    controls: Vec<Pass>,
-    is_complete: bool,
-}
-
-#[derive(Clone, Debug)]
-struct Task {
-    audit: Audit,
-    /// The times of the faults that the search has added.
-    faults: Vec<Time>,
-    /// Whether failed requests are repeated. The invariants of a file do not expect that.
-    retries: bool,
+    /// The round of questions that is due, with the number of its process.
+    round: Option<(u32, Round)>,
+    /// Whether it waits for the next round.
+    is_idle: bool,
+    replies: VecMap<Question, Reading>,
 }
 
 /// A pass, with the values that its steps need.
 #[derive(Clone, Debug)]
 pub(super) struct PassState {
-    pass: Pass,
+    pub(super) pass: Pass,
     /// The named groups of its replies, and then those of the setup.
     captures: Vec<Capture>,
     browser: Browser,
+    /// The steps whose write a redirect has answered.
+    redirected: BTreeSet<usize>,
+    /// Whether a write has needed more than one attempt.
+    has_repetitions: bool,
 }
 
 impl PassState {
     pub(super) fn new(number: u64, captures: &[Capture], browser: &Browser) -> Self {
-        Self { pass: Pass { number, ..Pass::default() }, captures: captures.to_vec(), browser: browser.clone() }
+        let (pass, captures, browser) = (Pass { number, ..Pass::default() }, captures.to_vec(), browser.clone());
+        Self { pass, captures, browser, redirected: BTreeSet::new(), has_repetitions: false }
     }
 
     /// Sends the next step.
     pub(super) fn send(&mut self, step: &Request) -> Result<Answer, Failed> {
         let mut session = Session::new(&self.browser, Role::Step);
         let (begun, result) = (time::now(), send(&mut session, step, self.pass.number, &self.captures));
-        // The effects of the page after a redirect must not count as parts of the write.
-        self.pass.sent.push(begun..session.tab.written_at().unwrap_or_else(time::now));
+        self.redirected.extend(session.tab.was_written().then_some(self.pass.sent.len()));
+        self.has_repetitions |= step.attempts() > 1 && !step.is_read() && time::now() - begun >= step.timeout.0;
+        self.pass.sent.push(begun..time::now());
+        self.pass.is_redirected = result.is_err() && session.tab.was_redirected();
         self.pass.failure = result.as_ref().err().map(reading_of);
         result.inspect(|answer| self.captures.clone_from(&answer.captures))
     }
@@ -83,7 +91,7 @@ fn reading_of(Failed { reason, text }: &Failed) -> Reading {
         Reason::Mismatch | Reason::Wrong | Reason::False => audit::Answer::Mismatch,
         Reason::Query | Reason::Unsendable | Reason::Other => audit::Answer::Error,
     };
-    Reading { answer, echo: VecSet::new(), text: text.clone() }
+    Reading { answer, text: text.clone() }
 }
 
 impl Record {
@@ -93,8 +101,17 @@ impl Record {
     }
 }
 
-/// Lets the phases end once all flows work again, unless the file has checks that need them.
-pub(super) fn allow_early_end(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
+/// Lets the clients follow a schedule. Unless the file has checks that need the phases, these end once all flows work again.
+pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
+    let with_process = |results: &Observed<Results>| (process_of(sim, results).0, results.clone());
+    let followers: Vec<_> = clients.iter().map(with_process).collect();
+    sim.audit_state().follow = Some(Box::new(move |schedule| {
+        for (process, results) in &followers {
+            let mut script = schedule.clone();
+            script.passes.retain(|pass| pass.client == *process);
+            results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
+        }
+    }));
     let works = |Results { audit, .. }: &Results, since: Time| {
         let first = audit.passes.values().nth_back(Pass::STREAK - 1);
         audit.failure().is_none() && first.is_some_and(|state| state.pass.sent[0].start > since)
@@ -105,14 +122,16 @@ pub(super) fn allow_early_end(sim: &mut Sim, definition: &Definition, clients: V
     }
 }
 
+fn process_of(sim: &Sim, results: &Observed<Results>) -> tumult_sim::Process {
+    results.read(|results| sim.process_named(&results.client.name))
+}
+
 /// Lets the workload continue after POST until all flows work, or until the audit gives up.
-pub(super) fn await_recovery(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>]) {
+pub(super) fn await_recovery(sim: &mut Sim, clients: &[&Observed<Results>]) {
     let Some(audit) = sim.audit() else { return };
-    let faults =
-        sim.fault_outcomes().iter().filter(|it| it.fault.is_searched()).filter_map(|it| it.injected_at).collect();
-    let task = Task { audit, faults, retries: definition.invariants.is_empty() };
+    let is_disturbed = sim.fault_outcomes().iter().any(|outcome| outcome.fault.is_searched());
     for results in clients {
-        results.update(|results| results.audit.task = Some(task.clone()));
+        results.update(|Results { audit, .. }| (audit.is_recovering, audit.is_questioned) = (true, is_disturbed));
     }
     let start = sim.now();
     let is_recovering = |results: &Results, now: Time| {
@@ -125,16 +144,18 @@ pub(super) fn await_recovery(sim: &mut Sim, definition: &Definition, clients: &[
 }
 
 /// Repeats the setup of a client that is denied after the faults, because many services keep their sessions in memory.
-pub(super) fn log_in_again(client: &Client, results: &Observed<Results>) {
-    let is_due = |Results { audit, .. }: &Results| {
-        audit.task.is_some()
+/// Returns whether it has done so.
+pub(super) fn log_in_again(client: &Client, results: &Observed<Results>) -> bool {
+    let is_due = results.read(|Results { audit, .. }| {
+        audit.is_recovering
             && audit.failure().is_some_and(|failure| failure.answer.is_denial())
             && audit.logged_in_at.is_none_or(|at| time::now() > at + LOGIN_PAUSE)
-    };
-    if results.read(is_due) {
+    });
+    if is_due {
         // A step that registers the user fails now.
         repeat_setup(results, &client.setup);
     }
+    is_due
 }
 
 /// Repeats the part of the setup that has set cookies. Returns whether there is one.
@@ -155,21 +176,75 @@ fn repeat_setup<'a>(results: &Observed<Results>, steps: impl IntoIterator<Item =
     results.update(|results| (results.captures, results.audit.logged_in_at) = (captures, Some(time::now())));
 }
 
-/// Waits for the reads of the clients, and hands their flows to the search.
-pub(super) fn collect(sim: &mut Sim, clients: &[&Observed<Results>]) {
-    for results in clients.iter().filter(|results| results.read(|results| results.audit.task.is_some())) {
-        let process = results.read(|results| sim.process_named(&results.client.name));
-        let is_reading = |results: &Results| results.begun > 0 && !results.audit.is_complete;
-        while results.read(is_reading) && sim.is_running(process) && sim.advance_in_audit(sim.now() + POLL) {}
-        sim.audit_state().flows.push(results.read(|results @ Results { client, audit, .. }| Flow {
-            client: process.0,
-            steps: steps::of(client),
-            passes: audit.passes.values().map(|state| state.pass.clone()).chain(failed_setup(results)).collect(),
-            controls: audit.controls.clone(),
-            has_repetitions: audit.logged_in_at.is_some()
-                || audit.has_repeated_logins
-                || client.request.0.iter().any(|step| step.attempts() > 1),
+/// Questions the clients, and hands their flows to the search.
+pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>]) {
+    let Some(audit) = sim.audit() else { return };
+    if clients.iter().any(|results| results.read(|results| results.audit.is_questioned)) {
+        // Data that expires or that a timer writes must differ between a reference and its variation.
+        let is_varied = sim.reference_schedule().is_some_and(|schedule| schedule.is_varied);
+        question(sim, definition, clients, audit.settling() * (1 + u32::from(is_varied)));
+    }
+    for results in clients {
+        let process = process_of(sim, results);
+        // The search must see that a client ends by itself, unlike a server.
+        let is_ending = |results: &Results| results.begun > 0 && !results.audit.is_questioned;
+        while results.read(is_ending) && sim.is_running(process) && sim.advance_in_audit(sim.now() + POLL) {}
+        sim.audit_state().flows.push(results.read(|results @ Results { client, audit, .. }| {
+            let mut steps = steps::of(client);
+            for index in audit.passes.values().flat_map(|state| &state.redirected) {
+                steps[*index].redirects = true;
+            }
+            Flow {
+                client: process.0,
+                steps,
+                passes: audit.passes.values().map(|state| state.pass.clone()).chain(failed_setup(results)).collect(),
+                interval: client.every.0,
+                replies: audit.replies.clone(),
+                has_repetitions: audit.passes.values().any(|state| state.has_repetitions),
+            }
         }));
+    }
+}
+
+/// Reads the servers once the system has had time for `settling`, and lets the clients ask their rounds of questions.
+fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>], settling: Duration) {
+    let wait = |sim: &mut Sim| {
+        let is_busy = |sim: &Sim, results: &Observed<Results>| {
+            let works = results.read(|results| !results.audit.is_idle && failed_setup(results).is_none());
+            works && sim.is_running(process_of(sim, results))
+        };
+        while clients.iter().any(|results| is_busy(sim, results)) && sim.advance_in_audit(sim.now() + POLL) {}
+    };
+    let ask = |sim: &mut Sim, round: Round| {
+        for results in clients {
+            let due = Some((process_of(sim, results).0, round));
+            results.update(|Results { audit, .. }| (audit.round, audit.is_idle) = (due, false));
+        }
+        wait(sim);
+    };
+    let settle = |sim: &mut Sim| {
+        let end = sim.now() + settling;
+        while sim.now() < end && sim.advance_in_audit(end.min(sim.now() + Duration::from_secs(1))) {}
+    };
+    wait(sim);
+    settle(sim);
+    // No reference repeats the writes of other clients.
+    if definition.consistency.is_empty() && definition.test.is_none() {
+        sim.keep_state_for_audit();
+        // A probe asks for the health or the metrics of a service, which a fault changes for good.
+        for results in clients {
+            results.update(|Results { client, audit, .. }| {
+                audit.reads_shared_data = definition.probes.iter().all(|probe| probe.name != client.name);
+            });
+        }
+    }
+    ask(sim, Round::Read);
+    let has_retry = |Results { audit, .. }: &Results| audit.passes.values().any(|state| state.pass.look == Look::Retry);
+    // The invariants of a file do not expect retries.
+    if definition.invariants.is_empty() && clients.iter().any(|results| results.read(has_retry)) {
+        ask(sim, Round::Retry);
+        settle(sim);
+        ask(sim, Round::Reread);
     }
 }
 

@@ -1,7 +1,5 @@
 //! The facts about the steps of a flow that follow from their declarations.
 
-use std::collections::BTreeSet;
-
 use tumult_scenario::audit::Step;
 
 use crate::experiment_file::definition::{Client, Request};
@@ -10,8 +8,6 @@ use crate::experiment_file::request::sample_captures;
 
 /// Number of characters that the description of a long step keeps at each end.
 const SHOWN: usize = 32;
-/// A shorter word can be a part of a random ID by chance.
-const WORD_MIN: usize = 4;
 
 pub(super) fn of(client: &Client) -> Vec<Step> {
     let captures = own_captures(client);
@@ -23,6 +19,7 @@ pub(super) fn of(client: &Client) -> Vec<Step> {
             earlier => format!("{} ({})", names[index], earlier + 1),
         },
         is_read: request.is_read(),
+        redirects: false,
         is_specific: request
             .texts()
             .any(|(key, text)| !["expect", "headers"].contains(&key) && values.fill(text) != *text),
@@ -34,20 +31,6 @@ pub(super) fn of(client: &Client) -> Vec<Step> {
 pub(super) fn own_captures(client: &Client) -> Vec<Capture> {
     let of_setup = client.setup.iter().fold(vec![], |known, step| [sample_captures(step, &known), known].concat());
     client.request.sample_captures(&of_setup)
-}
-
-/// Returns the fixed words in the data that a flow writes.
-pub(super) fn written_words(client: &Client) -> BTreeSet<&str> {
-    let texts = client.request.0.iter().filter(|step| !step.is_read()).flat_map(Request::texts);
-    texts
-        .filter(|(key, _)| ["send", "form", "sql", "redis", "command"].contains(key))
-        .flat_map(|(_, text)| words(text))
-        .collect()
-}
-
-pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphabetic())
-        .filter(|word| word.len() >= WORD_MIN && !["true", "false", "null"].contains(word))
 }
 
 fn describe(request: &Request) -> String {

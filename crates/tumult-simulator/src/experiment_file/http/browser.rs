@@ -16,6 +16,8 @@ pub(in crate::experiment_file) enum Role {
     Setup,
     /// A step of a pass.
     Step,
+    /// A step whose client gives up at its redirect.
+    FirstRequest,
     /// The repetition of a step that reads, at the end of a run.
     Reread,
     /// `verify`, `effects` or the query of an invariant.
@@ -31,7 +33,7 @@ pub(in crate::experiment_file) struct Browser {
     state: Arc<Mutex<State>>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct State {
     shared: Jar,
     /// The further cookies of each pass, by its number.
@@ -51,6 +53,11 @@ fn id_of(step: &Request) -> StepId {
 impl Browser {
     pub(in crate::experiment_file) fn new(client: &'static Client) -> Self {
         Self { client: Some(client), state: Arc::default() }
+    }
+
+    /// Returns a browser with the same cookies, whose new ones this one never sees.
+    pub(in crate::experiment_file) fn detached(&self) -> Self {
+        Self { client: self.client, state: Arc::new(self.with_state(|state| state.clone()).into()) }
     }
 
     /// `action` must not read a clock or wait, because a fault could then end the client while it holds the lock.

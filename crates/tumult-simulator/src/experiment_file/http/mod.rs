@@ -14,7 +14,6 @@ mod route;
 use std::time::{Duration, Instant};
 
 use regex_lite::Regex;
-use tumult_sim::Time;
 use ureq::Body;
 use ureq::http::header::{CONTENT_LENGTH, LOCATION, TRANSFER_ENCODING};
 use ureq::http::{self, Method, Response};
@@ -51,9 +50,9 @@ impl Tab {
         self.route.as_ref().is_some_and(|route| !route.redirects.is_empty())
     }
 
-    /// Returns the time at which a redirect has answered a write. The `GET` after it is no part of the write.
-    pub(super) fn written_at(&self) -> Option<Time> {
-        self.route.as_ref()?.written_at
+    /// Returns whether a redirect has answered a write. The `GET` after it is no part of the write.
+    pub(super) fn was_written(&self) -> bool {
+        self.route.as_ref().is_some_and(|route| route.is_written)
     }
 
     /// Makes one attempt. If an earlier one has failed after its write, only the `GET` is repeated.
@@ -80,7 +79,7 @@ impl Tab {
             let location = head.headers.get(LOCATION).filter(|_| route::is_redirect(head.status));
             let Some(location) = location else { break (head, page) };
             let turned = route.turn(head.status, location, request.is_read());
-            if expects_redirect {
+            if expects_redirect || self.role == Role::FirstRequest {
                 // The redirect is not followed, so there is no `GET` to repeat.
                 route.can_resume = false;
                 break (head, page);

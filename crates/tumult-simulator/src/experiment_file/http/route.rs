@@ -1,6 +1,5 @@
 //! [`Route`]: the redirects of one request, and the message that follows each.
 
-use tumult_sim::{Time, time};
 use ureq::http::header::{HOST, TRANSFER_ENCODING};
 use ureq::http::{self, HeaderName, HeaderValue, Method, StatusCode};
 use url::{Position, Url};
@@ -22,8 +21,8 @@ pub(super) struct Route {
     pub(super) url: Url,
     /// The status and the target of each redirect.
     pub(super) redirects: Vec<(StatusCode, Url)>,
-    /// The time at which a redirect has turned a write into a `GET`.
-    pub(super) written_at: Option<Time>,
+    /// Whether a redirect has answered a write.
+    pub(super) is_written: bool,
     /// Whether a further attempt continues at `url`, so that it does not write twice.
     pub(super) can_resume: bool,
 }
@@ -58,7 +57,7 @@ impl Route {
     pub(super) fn new(first: &Message, earlier: Option<Self>) -> Result<Self, Failed> {
         let start = address_of(first)?;
         let Some(mut route) = earlier else {
-            return Ok(Self { url: start.clone(), start, redirects: vec![], written_at: None, can_resume: false });
+            return Ok(Self { url: start.clone(), start, redirects: vec![], is_written: false, can_resume: false });
         };
         // This attempt may go to another of the request's `machines`.
         if route.url.origin() == route.start.origin() {
@@ -76,8 +75,8 @@ impl Route {
 
     /// Moves on to the `location` of a redirect.
     pub(super) fn turn(&mut self, status: StatusCode, location: &HeaderValue, is_read: bool) -> Result<(), Failed> {
-        if !is_read && !keeps_method(status) && self.written_at.is_none() {
-            (self.written_at, self.can_resume) = (Some(time::now()), true);
+        if !is_read && !keeps_method(status) && !self.is_written {
+            (self.is_written, self.can_resume) = (true, true);
         }
         let location = String::from_utf8_lossy(location.as_bytes());
         let target = self.url.join(&location).ok().filter(|url| matches!(url.scheme(), "http" | "https"));

@@ -53,8 +53,8 @@ struct Auto<'a> {
     runner: Runner<'a>,
     schedule: Schedule,
     findings: Findings,
-    /// The reports of the new findings, by their tokens.
-    reports: VecMap<String, Box<Failed>>,
+    /// The reports of the new findings, by their IDs and tokens.
+    reports: VecMap<(String, String), Box<Failed>>,
     passed: Vec<(u64, RunDigest)>,
     runs: u64,
     test_failures: Vec<CausedFailure>,
@@ -109,7 +109,10 @@ impl Search {
         let search = SearchOptions { skips_random_faults: true, crash_states, ..config.search.clone() };
         let run = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &run));
-        runner.auditor.as_ref().inspect(|auditor| auditor.remember(&config, &run, &mut self.state.ledger()));
+        if let Some(auditor) = &runner.auditor {
+            let evidence = auditor.remember(runner, &config, &run);
+            self.state.ledger().add(evidence);
+        }
         (SimConfig { plan: Some(run.plan.clone()), ..config }, run)
     }
 
@@ -175,21 +178,21 @@ impl Auto<'_> {
         self.schedule.charge(part, begun.elapsed());
     }
 
-    fn add_findings(&mut self, case: &Case, Trial { run, mut findings }: Trial) {
-        let is_first = |finding: &mut Finding| finding.standing == Standing::New && !self.has_seen(finding);
-        if let Some(finding) = findings.pop_if(is_first) {
-            let (finding, report) = self.explain(case, finding, run);
-            if let Some(report) = report {
-                self.search.state.announce(format!("finding {}: {}", finding.id, finding.sentence));
-                self.reports.insert(finding.token.clone(), report);
+    fn add_findings(&mut self, case: &Case, Trial { run, findings }: Trial) {
+        let (config, mut run) = (run.config.clone(), Some(run));
+        for mut finding in findings {
+            if finding.standing == Standing::New && !self.has_seen(&finding) {
+                let config = config.as_deref().expect("a failing run keeps its settings");
+                let (explained, report) = self.explain(case, finding, (config, &mut run));
+                finding = explained;
+                if let Some(report) = report {
+                    self.search.state.announce(format!("finding {}: {}", finding.id, finding.sentence));
+                    self.reports.insert((finding.id.clone(), finding.token.clone()), report);
+                }
             }
-            findings.push(finding);
-        } else if run.failure.is_none() {
-            self.passed.push((self.runs - 1, run));
-        }
-        for finding in findings {
             self.findings.add(finding);
         }
+        self.passed.extend(run.filter(|run| run.failure.is_none()).map(|run| (self.runs - 1, run)));
     }
 
     fn has_seen(&self, finding: &Finding) -> bool {
@@ -208,9 +211,9 @@ impl Auto<'_> {
             self.passed.push((self.runs, search.digest(0, &config, runner.run_one(&config, false, Padding::NONE))));
         }
         // If any finding does not replay, the caller may repeat the search without snapshots.
-        let unsound = self.reports.iter().find(|(_, it)| !it.failure.is_reproducible()).map(|(token, _)| token.clone());
-        let failed =
-            unsound.as_ref().or(worst.as_ref().map(|it| &it.token)).and_then(|token| self.reports.remove(token));
+        let unsound = self.reports.iter().find(|(_, it)| !it.failure.is_reproducible()).map(|(key, _)| key.clone());
+        let key = unsound.or_else(|| worst.as_ref().map(|finding| (finding.id.clone(), finding.token.clone())));
+        let failed = key.and_then(|key| self.reports.remove(&key));
         let one =
             if failed.is_some() { search.with_one_seed().check(super::Check::Off) } else { search.with_one_seed() };
         let mut found = one.conclude(runner, &self.passed, None, self.begun.elapsed());

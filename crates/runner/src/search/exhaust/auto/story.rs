@@ -9,6 +9,7 @@ use crate::search::findings::{Finding, Part};
 use crate::search::found::Failed;
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
+use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
 use crate::search::token::Token;
 use tumult_kernel::disk::merged;
@@ -24,26 +25,32 @@ const FOLDER: &str = "findings";
 
 impl Auto<'_> {
     /// Returns the finding with its story, and its report. The bug that a failure mode expects needs neither.
-    pub(super) fn explain(&self, case: &Case, finding: Finding, run: RunDigest) -> (Finding, Option<Box<Failed>>) {
+    /// If the finding is the main failure of its `run`, the report takes that run.
+    pub(super) fn explain(
+        &self,
+        case: &Case,
+        finding: Finding,
+        (config, run): (&SimConfig, &mut Option<RunDigest>),
+    ) -> (Finding, Option<Box<Failed>>) {
         let (search, runs) = (self.search, finding.runs);
         if search.symptoms.is_some() {
             return (finding, None);
         }
-        let (config, failure) =
-            run.config.as_deref().zip(run.failure.as_deref()).expect("a failing run keeps its settings");
+        let symptom = &finding.key.symptom;
+        let runner = Runner { wanted: Some(symptom.clone()), ..self.runner.without_stopping(self.runner.deadline) };
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
-        let (mut finding, run) = match self.shrunk(case, config, &symptom_of(failure)) {
-            Some((case, run)) => {
-                let failure = run.failure.as_ref().expect("it has the symptom");
-                (Finding { runs, ..self.of_failure(&case, &run, failure) }, alone.digest(0, &case.config, run))
-            }
-            None => (finding, run),
+        let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, symptom) {
+            let failure = run.failure.as_ref().expect("it has the symptom");
+            (Finding { runs, ..self.of_failure(&case, &run, failure) }, alone.digest(0, &case.config, run))
+        } else {
+            let own = run.take_if(|run| run.failure.as_deref().is_some_and(|main| symptom_of(main) == *symptom));
+            (finding, own.unwrap_or_else(|| alone.digest(0, config, runner.run_one(config, false, Padding::NONE))))
         };
         let folder = search
             .folder
             .as_ref()
             .map(|it| if search.bug.is_some() { it.clone() } else { it.join(FOLDER).join(&finding.id) });
-        let found = Search { folder, ..alone }.conclude(&self.runner, &[(0, run)], None, self.begun.elapsed());
+        let found = Search { folder, ..alone }.conclude(&runner, &[(0, run)], None, self.begun.elapsed());
         let failed = found.failed.expect("the run has failed");
         if !failed.failure.is_of_system() {
             finding.story.insert(0, format!("it does not replay: {}", failed.failure));
@@ -57,7 +64,7 @@ impl Auto<'_> {
     }
 
     /// Returns a run with the same `symptom` as that of `config`, but with fewer random faults or a smaller loss.
-    fn shrunk(&self, case: &Case, config: &SimConfig, symptom: &str) -> Option<(Case, RunOutcome)> {
+    fn shrunk(runner: &Runner<'_>, case: &Case, config: &SimConfig, symptom: &str) -> Option<(Case, RunOutcome)> {
         let (faults, mut left): (Vec<PlannedFault>, _) = (case.faults().cloned().collect(), 0..RUNS_MAX);
         let run_with = |kept: &[PlannedFault], audit: Option<Audit>| {
             let mut case = case.clone();
@@ -69,7 +76,7 @@ impl Auto<'_> {
             if let (Some(crash), [PlannedFault { what: What::PowerCycle(_, lost), .. }]) = (&case.crash, kept) {
                 case.condition = crash.condition(lost);
             }
-            let run = self.runner.run_one(&case.config, false, Padding::NONE);
+            let run = runner.run_one(&case.config, false, Padding::NONE);
             run.failure.as_ref().is_some_and(|failure| symptom_of(failure) == symptom).then_some((case, run))
         };
         let mut fails = |kept: &[PlannedFault]| {

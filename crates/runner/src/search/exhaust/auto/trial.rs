@@ -2,9 +2,10 @@
 
 use super::case::stop_of;
 use super::{Auto, Case};
+use crate::search::State;
 use crate::search::census::headline;
 use crate::search::exhaust::FAILED_TEST;
-use crate::search::exhaust::audit::{self, NO_RECOVERY, NO_RESTART};
+use crate::search::exhaust::audit::{NO_RECOVERY, NO_RESTART};
 use crate::search::exhaust::caused_failure::trigger_of;
 use crate::search::findings::{Finding, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
@@ -32,17 +33,15 @@ const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, "PLAN"];
 
 pub(super) struct Trial {
     pub(super) run: RunDigest,
-    /// One for its failure, or else one for each warning.
+    /// One for each failure, or else one for each warning.
     pub(super) findings: Vec<Finding>,
 }
 
 impl Auto<'_> {
     /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
     pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
-        let is_suspicion = run
-            .failure
-            .as_ref()
-            .map_or_else(|| run.ledger.misses(Obligation::Outcome).next().is_some(), audit::has_found);
+        let is_suspicion = !run.listing.observations.findings.is_empty()
+            || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some();
         let findings = self.findings_of(case, &mut run);
         if is_suspicion
             && case.config.search.audit == Some(Audit::Brief)
@@ -66,22 +65,26 @@ impl Auto<'_> {
             self.search.state.ledger().meet(Obligation::Omissions, "faults beyond the budget", 1);
             return vec![];
         }
-        match (&run.failure, self.search.bug) {
-            (Some(failure), Some(bug)) if !bug.match_failure(failure) => {
-                if !self.search.known.is_inherited(&self.of_failure(case, run, failure).key) {
-                    self.record_other_failure(failure);
-                }
-                vec![]
-            }
-            (Some(failure), _) => vec![self.of_failure(case, run, failure)],
-            (None, Some(_)) => vec![],
-            (None, None) => warnings.iter().map(|(subject, text)| self.of_warning(case, run, subject, text)).collect(),
+        if run.failure.is_none() && self.search.bug.is_none() {
+            return warnings.iter().map(|(subject, text)| self.of_warning(case, run, subject, text)).collect();
         }
+        let several = &run.listing.observations.findings;
+        let failures = if several.is_empty() { run.failure.as_slice() } else { several };
+        let (wanted, others): (Vec<&Failure>, Vec<&Failure>) =
+            failures.iter().partition(|failure| self.search.bug.is_none_or(|bug| bug.match_failure(failure)));
+        for failure in others.into_iter().filter(|_| wanted.is_empty()) {
+            if !self.search.known.is_inherited(&self.of_failure(case, run, failure).key) {
+                self.record_other_failure(failure);
+            }
+        }
+        wanted.into_iter().map(|failure| self.of_failure(case, run, failure)).collect()
     }
 
     /// Records a failure that can hide the bug which `prevent` must rule out.
     fn record_other_failure(&self, failure: &Failure) {
-        let obligation = if failure.is_of_system() { Obligation::Comparison } else { Obligation::Search };
+        // Without a `repro`, nothing else notices that the bug is back under another name.
+        let is_tolerable = failure.is_of_system() && !matches!(self.search.bug_state, Some(State::Fixed { .. }));
+        let obligation = if is_tolerable { Obligation::Comparison } else { Obligation::Search };
         let why = || format!("some runs cannot show the bug, because they fail in another way: {}", headline(failure));
         self.search.state.ledger().record(obligation, &failure.symptom(), self.search.symptoms.is_some(), &why);
     }

@@ -21,10 +21,15 @@ pub(super) fn repeat(runner: &Runner<'_>, mut config: SimConfig, inspection: Opt
 
 /// Fails a run, unless it has a finding already, or allows this one.
 pub(super) fn record_finding(run: &mut RunOutcome, finding: Failure) {
+    if fails_for(run, &finding) {
+        run.failure.get_or_insert(finding);
+    }
+}
+
+/// Records a finding in the ledger of a run, and returns whether the run does not allow it.
+pub(super) fn fails_for(run: &mut RunOutcome, finding: &Failure) -> bool {
     let wordings = [finding.to_string(), former_wording(&finding.to_string())];
     let message = wordings.iter().find(|text| run.ledger.allows(Obligation::Invariant, text)).unwrap_or(&wordings[0]);
     run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| message.clone());
-    if run.ledger.fails_run(Event::Violation, message) {
-        run.failure.get_or_insert(finding);
-    }
+    run.ledger.fails_run(Event::Violation, message)
 }

@@ -1,4 +1,4 @@
-//! Compares the effects of the services with the requests of the clients.
+//! Compares the effects of the services with the requests of clients that cannot follow a schedule, such as Rust code.
 //!
 //! Under faults, a call cannot be traced to its request. So the undisturbed run yields [`Laws`], such as one
 //! `INSERT INTO shipments` for each `POST /orders`, and only the totals must follow them.
@@ -6,6 +6,7 @@
 use super::tallies::{Class, Effect, Tally, tallies};
 use super::{Anomaly, DUPLICATED, LOST_EFFECT, PARTIAL_EFFECT, REPETITION};
 use tumult_base::{Time, VecMap, VecSet, counted};
+use tumult_oracle::Place;
 use tumult_scenario::audit::Flow;
 use tumult_scenario::sim::RunOutcome;
 
@@ -63,9 +64,13 @@ impl Laws {
         self.0.iter().filter_map(|(effect, law)| Some((effect, law.as_ref()?)))
     }
 
-    /// Returns whether the requests with these words have an effect.
-    pub(super) fn cover(&self, request: &str) -> bool {
-        self.all().flat_map(|(_, law)| &law.explanations).any(|shares| shares.contains_key(request))
+    /// Returns the statement or the command that adds an item to a place or changes one, or else the name of the place.
+    pub(super) fn statement_for(&self, place: &Place, is_change: bool) -> String {
+        let is_for_place = |effect: &&Effect| {
+            let target = effect.words.rsplit(' ').next().unwrap_or_default();
+            (effect.class == Class::Change) == is_change && target.rsplit('.').next() == Some(&place.name)
+        };
+        self.0.keys().find(is_for_place).map_or(&place.name, |effect| &effect.words).clone()
     }
 
     /// Returns the messages whose number follows no law, such as batches.
@@ -76,9 +81,9 @@ impl Laws {
             .map(|(effect, _)| &*effect.words)
     }
 
-    /// Returns the anomalies of a run, and a kind of effect that is new in it. That may be a compensation, or a fallback such
-    /// as a dead letter.
-    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> (Vec<Anomaly>, Option<String>) {
+    /// Returns the anomalies of a run. A kind of effect that is new in it may be a compensation, or a fallback such as
+    /// a dead letter, so they are then only listed.
+    pub(super) fn check(&self, run: &RunOutcome, flows: &[Flow]) -> Vec<Anomaly> {
         let (mut tallies, demand) = (tallies(run, start_of(flows)), demand(flows));
         let detour = tallies.iter().find(|(effect, tally)| tally.total() > 0 && !self.0.contains_key(effect));
         let detour = detour.map(|(effect, _)| effect.words.clone());
@@ -86,15 +91,22 @@ impl Laws {
         for (effect, law) in self.all() {
             let tally = tallies.get_or_default(effect.clone());
             anomalies.extend(law.loss(effect, tally, &demand));
-            if flows.iter().all(|flow| !flow.has_repetitions) {
-                anomalies.extend(law.repetition(effect, tally, &demand));
-            }
+            anomalies.extend(law.repetition(effect, tally, &demand));
         }
-        if detour.is_none() {
+        if let Some(detour) = detour {
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.is_reliable) {
+                anomaly.is_reliable = false;
+                anomaly.what.extend([
+                    "\nthat is a bug unless `",
+                    &detour,
+                    "`, which no undisturbed run has, makes up for it",
+                ]);
+            }
+        } else {
             let failed = demand.iter().filter(|(_, it)| it.sent > it.succeeded);
             anomalies.extend(failed.filter_map(|(request, _)| self.partial(request, &tallies)));
         }
-        (anomalies, detour)
+        anomalies
     }
 
     /// Finds two effects that only this `request` has, of which one has occurred for more requests than the other.
@@ -178,9 +190,8 @@ fn sum(shares: &Shares, demand: &VecMap<String, Demand>, count: fn(&Demand) -> u
 fn demand(flows: &[Flow]) -> VecMap<String, Demand> {
     let (mut all, mut known) = (VecMap::<String, Demand>::new(), VecSet::new());
     for (number, flow) in flows.iter().enumerate() {
-        for pass in flow.passes.iter().chain(&flow.controls) {
-            let retry = pass.retry.as_ref().map(|retry| (pass.acknowledged(), retry.failure.is_none()));
-            let sent = (0..pass.sent.len()).map(|step| (step, step < pass.acknowledged())).chain(retry);
+        for pass in &flow.passes {
+            let sent = (0..pass.sent.len()).map(|step| (step, step < pass.acknowledged()));
             for (step, has_succeeded) in sent.filter(|(step, _)| !flow.steps[*step].is_read) {
                 let demand = all.get_or_default(flow.steps[step].words.clone());
                 demand.sent += 1;

@@ -3,7 +3,7 @@
 use super::super::races::http::status;
 use super::super::shape::{ends_session, main_message, main_reply, only_prepares, outline};
 use tumult_base::message::Meaning;
-use tumult_base::{VecMap, VecSet, fixed_words, is_value, shortened, stable_hash};
+use tumult_base::{VecMap, fixed_words, is_value, shortened, stable_hash};
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, SAFE_METHODS, Step};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::RunOutcome;
@@ -24,12 +24,12 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         let sent = request.sent..request.reply.as_ref().map_or(request.sent, |reply| reply.ended);
         let text = main_reply(request).map_or_else(|| "no reply".into(), |reply| shortened(&reply.text, SHOWN));
         let failure = Some(answer_to(request)).filter(|answer| *answer != Answer::Expected);
-        let failure = failure.map(|answer| Reading { answer, echo: VecSet::new(), text });
+        let failure = failure.map(|answer| Reading { answer, text });
         let pass = Pass { number: identity_of(request), sent: vec![sent], failure, ..Pass::default() };
         passes.get_or_default((request.sender, words)).push(pass);
     }
     let flow = |((client, words), passes): ((u32, String), _)| {
-        let step = Step { is_read: is_read(&words), words, is_specific: false };
+        let step = Step { is_read: is_read(&words), words, is_specific: false, redirects: false };
         Flow { client, steps: vec![step], passes, ..Flow::default() }
     };
     passes.into_iter().map(flow).collect()
@@ -64,11 +64,16 @@ pub(super) fn identity_of(request: &Exchange) -> u64 {
     stable_hash(format!("{texts:?}").as_bytes())
 }
 
+/// Returns the status of the reply to a request of HTTP.
+pub(super) fn status_of(request: &Exchange) -> Option<u16> {
+    let reply = main_reply(request).filter(|_| request.is_http)?;
+    status(reply.text.as_bytes()).or_else(|| reply.text.get(..3)?.parse().ok())
+}
+
 /// Returns the kind of the reply to a request. In an unknown protocol, only `ok` is known to be a success.
 pub(super) fn answer_to(request: &Exchange) -> Answer {
     let Some(reply) = main_reply(request) else { return Answer::Error };
-    let code = status(reply.text.as_bytes()).or_else(|| reply.text.get(..3)?.parse().ok()).filter(|_| request.is_http);
-    match code {
+    match status_of(request) {
         Some(..400) => Answer::Expected,
         Some(code) => Answer::Status(code),
         None if reply.meaning == Meaning::Error => Answer::Error,

@@ -40,10 +40,7 @@ fn failure_of<'a>(flow: &'a Flow, pass: &'a Pass) -> Option<(&'a Step, &'a Readi
 fn complaint<'a>(flow: &'a Flow, pass: &'a Pass, limit: Duration) -> Option<(&'a Step, Reading)> {
     failure_of(flow, pass).map(|(step, reply)| (step, reply.clone())).or_else(|| {
         let (step, took) = flow.steps.iter().zip(pass.sent.iter().map(latency)).find(|(_, took)| *took > limit)?;
-        Some((
-            step,
-            Reading { answer: Answer::Error, echo: VecSet::new(), text: format!("its reply after {took:.1?}") },
-        ))
+        Some((step, Reading { answer: Answer::Error, text: format!("its reply after {took:.1?}") }))
     })
 }
 

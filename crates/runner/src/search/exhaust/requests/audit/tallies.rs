@@ -79,14 +79,7 @@ impl Tally {
 /// Counts the effects that the services have had since `start`.
 pub(super) fn tallies(run: &RunOutcome, start: Time) -> VecMap<Effect, Tally> {
     let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
-    let cut = run
-        .listing
-        .disturbed
-        .filter(|_| run.listing.fault.as_ref().is_some_and(cuts_request))
-        .map(|it| all[it].position);
-    let counts = |it: &&Exchange| {
-        it.sent >= start && !clients.contains(&it.sender) && (it.reply.is_some() || Some(it.position) != cut)
-    };
+    let counts = |it: &&Exchange| it.sent >= start && !clients.contains(&it.sender) && has_arrived(run, it);
     let senders: VecSet<u32> = all.iter().map(|it| it.sender).collect();
     let mut tallies = VecMap::<Effect, Tally>::new();
     for call in all.iter().filter(counts).filter(|it| it.is_http) {
@@ -111,9 +104,15 @@ pub(super) fn tallies(run: &RunOutcome, start: Time) -> VecMap<Effect, Tally> {
     tallies
 }
 
+/// Returns whether a request can have reached its receiver.
+pub(super) fn has_arrived(RunOutcome { listing, .. }: &RunOutcome, request: &Exchange) -> bool {
+    let cut = listing.disturbed.filter(|_| listing.fault.as_ref().is_some_and(cuts_request));
+    request.reply.is_some() || cut.is_none_or(|index| listing.exchanges[index].position != request.position)
+}
+
 /// Returns whether a fault has kept its request from arriving.
 fn cuts_request(Outcome { fault, .. }: &Outcome) -> bool {
-    matches!((&fault.what, &fault.when), (What::Disconnect(_), When::On(on)) if on.pattern().is_some_and(|it| it.reply.is_none()))
+    matches!((&fault.what, &fault.when), (What::Disconnect(_) | What::Reject(_), When::On(on)) if on.pattern().is_some_and(|it| it.reply.is_none()))
 }
 
 /// Returns whether the last call of a transaction, which has no reply, can have committed it.

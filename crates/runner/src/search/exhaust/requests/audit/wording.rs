@@ -1,0 +1,143 @@
+//! Puts the differences that the oracle finds into words.
+//!
+//! *Must never* reword a title: known findings are recognized by it.
+
+use super::effects::Laws;
+use super::{Anomaly, DUPLICATED, LOST_EFFECT, PARTIAL_EFFECT, REPETITION, WRONG_EFFECT};
+use crate::secrets::masked;
+use tumult_base::{VecMap, shortened};
+use tumult_oracle::{Difference, Harm, Operation, Place, Question, Round, Row, Source, VARYING};
+use tumult_scenario::audit::{Answer, Flow, Reading};
+
+/// Maximum number of characters of a reply or of a row, and the number of a row's fields that are shown.
+const SHOWN: usize = 200;
+const FIELDS: usize = 6;
+
+pub(super) struct Wording<'a> {
+    pub(super) flows: &'a [Flow],
+    /// Names the statements that write to a place.
+    pub(super) laws: &'a Laws,
+}
+
+impl Wording<'_> {
+    fn flow(&self, operation: Operation) -> &Flow {
+        self.flows.iter().find(|flow| flow.client == operation.client).expect("the oracle knows only these clients")
+    }
+
+    pub(super) fn step(&self, operation: Operation) -> &str {
+        &self.flow(operation).steps[operation.step].words
+    }
+
+    /// Returns the request, the table or the key.
+    pub(super) fn place<'a>(&'a self, place: &'a Place) -> &'a str {
+        if let Source::Reply(read) = place.source { self.step(read) } else { &place.name }
+    }
+
+    /// Describes a difference from the reference that has got the `usual` replies.
+    pub(super) fn anomaly(&self, difference: &Difference, usual: &VecMap<Question, Reading>) -> Anomaly {
+        let &Difference { harm, is_reliable, operation, ref place, question, count, .. } = difference;
+        let reply = question.and_then(|question| self.flow(question.operation).replies.get(&question));
+        let (read, is_change) = (self.place(place), difference.expected.is_some() && difference.actual.is_some());
+        let effect =
+            if place.source == Source::Call { place.name.clone() } else { self.laws.statement_for(place, is_change) };
+        let title = match (harm, operation, reply.map(|reply| reply.answer)) {
+            (Harm::Partial, Some(write), _) => format!("`{}` is left half done", self.step(write)),
+            (Harm::Partial, None, _) => format!("`{read}` shows a part of a failed request"),
+            (Harm::Lost, _, Some(answer)) if answer.is_error() => format!("`{read}` cannot read an acknowledged write"),
+            (Harm::Lost, _, Some(_)) => format!("`{read}` does not reflect an acknowledged write"),
+            (Harm::Wrong, _, Some(Answer::Mismatch)) => {
+                format!("`{read}` does not match its pattern after an acknowledged write")
+            }
+            (Harm::Duplicated, _, Some(_)) => format!("`{read}` shows a write twice"),
+            (Harm::Wrong, ..) => format!("`{read}` has another value than without faults"),
+            (Harm::Lost, _, None) => format!("an acknowledged request lacks its `{effect}`"),
+            (Harm::Duplicated, _, None) => format!("{REPETITION} `{effect}`"),
+        };
+        let what = match question.zip(reply) {
+            Some((question, reply)) => self.of_reply(difference, question, [Some(reply), usual.get(&question)]),
+            None => self.of_item(difference),
+        };
+        let more = if count > 1 { format!("\n{count} items differ in this way") } else { String::new() };
+        let id = match harm {
+            Harm::Lost => LOST_EFFECT,
+            Harm::Wrong => WRONG_EFFECT,
+            Harm::Partial => PARTIAL_EFFECT,
+            Harm::Duplicated => DUPLICATED,
+        };
+        Anomaly { id, title, what: what + &more, is_reliable }
+    }
+
+    fn of_reply(&self, difference: &Difference, question: Question, replies: [Option<&Reading>; 2]) -> String {
+        let [ours, theirs] = replies.map(|reply| reply.map_or_else(String::new, shown));
+        let passes = &self.flow(question.operation).passes;
+        let pass = passes.iter().find(|pass| Some(pass.number) == question.pass);
+        let write = difference.operation.filter(|write| write.client == question.operation.client);
+        let history = pass.zip(write).and_then(|(pass, write)| {
+            let end = if write.step < pass.acknowledged() { "succeeded" } else { "failed" };
+            Some(format!(
+                "for n = {}, `{}` {end} at {}, and ",
+                pass.number,
+                self.step(write),
+                pass.sent.get(write.step)?.end
+            ))
+        });
+        let (history, read) = (history.unwrap_or_default(), self.step(question.operation));
+        if question.round == Round::Retry {
+            return format!("{history}its retry gets {ours}\nwithout faults, it succeeds");
+        }
+        let retry = if question.round == Round::Reread { "after its retry, " } else { "" };
+        let is_long = |reply: Option<&Reading>| reply.is_some_and(|reply| reply.text.trim().chars().count() > SHOWN);
+        let has_status = difference.actual.iter().flatten().any(|(path, _)| path.is_empty());
+        if replies.into_iter().all(is_long) && !has_status {
+            return format!("{history}{retry}{}", contrast(&format!("the reply to `{read}`"), difference));
+        }
+        format!("{history}{retry}`{read}` gets {ours}\nwithout faults, it gets {theirs}")
+    }
+
+    fn of_item(&self, difference: &Difference) -> String {
+        let Difference { harm, operation, place, .. } = difference;
+        let subject = format!("{}`{}`", if place.source == Source::Call { "the log of " } else { "" }, place.name);
+        let cause = operation.map(|write| {
+            let kind = if *harm == Harm::Partial { "a failed" } else { "an acknowledged" };
+            format!("after {kind} `{}`, ", self.step(write))
+        });
+        cause.unwrap_or_default() + &contrast(&subject, difference)
+    }
+}
+
+fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
+    match [expected, actual].map(|row| row.as_ref().map(listed)) {
+        [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected})"),
+        [Some(expected), None] => format!("{subject} lacks ({expected})"),
+        [None, actual] => format!("{subject} has one more ({}) than without faults", actual.unwrap_or_default()),
+    }
+}
+
+/// Lists the fields of a row that do not vary. The path of a word in a text says nothing to a reader.
+fn listed(row: &Row) -> String {
+    let fields = row.iter().filter(|(path, value)| !path.is_empty() && value != VARYING).take(FIELDS);
+    let field = |(path, value): &(String, String)| match path
+        .strip_prefix('.')
+        .and_then(|path| path.rsplit("[]").next())
+        .map(|name| name.trim_start_matches('.'))
+    {
+        Some(name) if !name.is_empty() && !name.contains(' ') => format!("{name}={value}"),
+        _ => value.clone(),
+    };
+    end_of(&fields.map(field).collect::<Vec<_>>().join(", "))
+}
+
+fn shown(reply: &Reading) -> String {
+    match reply.answer {
+        Answer::Expected | Answer::Mismatch if reply.text.trim().is_empty() => "an empty answer".into(),
+        Answer::Expected | Answer::Mismatch => format!("`{}`", end_of(reply.text.trim())),
+        Answer::Status(_) | Answer::Error => shortened(&reply.text, 2 * SHOWN),
+    }
+}
+
+/// Returns the end of a text, on one line. A secret must be masked before the cut separates it from its name.
+fn end_of(text: &str) -> String {
+    let text = masked(text);
+    let start = text.char_indices().nth_back(SHOWN).map(|(at, first)| at + first.len_utf8());
+    start.map_or_else(|| text.clone(), |start| format!("…{}", &text[start..])).replace(char::is_control, " ")
+}
