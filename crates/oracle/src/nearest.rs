@@ -19,7 +19,7 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Returns a value that sorts the nearest first. What a client sees decides whether a step has taken effect. In a tie,
+    /// Returns a value that sorts the nearest first. The replies decide whether a step has taken effect. In a tie,
     /// the reference that has done more can name what is missing.
     fn distance(&self) -> ([usize; 3], usize) {
         let mut counts = [0; 3];
