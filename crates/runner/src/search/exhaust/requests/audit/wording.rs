@@ -57,7 +57,7 @@ impl Wording<'_> {
             Some((question, reply)) => self.of_reply(difference, question, [Some(reply), usual.get(&question)]),
             None => self.of_item(difference),
         };
-        let more = if count > 1 { format!("\n{count} items differ in this way") } else { String::new() };
+        let more = if count > 1 { format!(" ({count} such items)") } else { String::new() };
         let id = match harm {
             Harm::Lost => LOST_EFFECT,
             Harm::Wrong => WRONG_EFFECT,
@@ -106,10 +106,11 @@ impl Wording<'_> {
 }
 
 fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
+    let item = |fields: &str| if fields.is_empty() { "an item".into() } else { format!("({fields})") };
     match [expected, actual].map(|row| row.as_ref().map(listed)) {
         [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected})"),
-        [Some(expected), None] => format!("{subject} lacks ({expected})"),
-        [None, actual] => format!("{subject} has one more ({}) than without faults", actual.unwrap_or_default()),
+        [Some(expected), None] => format!("{subject} lacks {}", item(&expected)),
+        [None, actual] => format!("{subject} has {} in excess", item(&actual.unwrap_or_default())),
     }
 }
 
