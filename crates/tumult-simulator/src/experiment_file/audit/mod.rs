@@ -39,17 +39,24 @@ pub(super) struct Record {
     pub(super) script: Option<Schedule>,
     /// Whether it answers questions after its last request.
     is_questioned: bool,
-    /// Whether they include the reads that name no pass.
-    reads_shared_data: bool,
     /// Whether the workload is over, and failures of the flow are the system's last word.
     is_recovering: bool,
     /// The time at which the setup was last repeated.
     logged_in_at: Option<Time>,
-    /// The round of questions that is due, with the number of its process.
-    round: Option<(u32, Round)>,
+    due: Option<Due>,
     /// Whether it waits for the next round.
     is_idle: bool,
     replies: VecMap<Question, Reading>,
+}
+
+/// The round of questions that a client must ask now.
+#[derive(Clone, Copy, Debug)]
+struct Due {
+    round: Round,
+    /// The number of the client.
+    process: u32,
+    /// Whether it includes the reads that name no pass.
+    reads_shared_data: bool,
 }
 
 /// A pass, with the values that its steps need.
@@ -208,6 +215,8 @@ pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observ
 
 /// Reads the servers once the system has had time for `settling`, and lets the clients ask their rounds of questions.
 fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>], settling: Duration) {
+    // No reference repeats the writes of other clients.
+    let is_alone = definition.consistency.is_empty() && definition.test.is_none();
     let wait = |sim: &mut Sim| {
         let is_busy = |sim: &Sim, results: &Observed<Results>| {
             let works = results.read(|results| !results.audit.is_idle && failed_setup(results).is_none());
@@ -217,8 +226,10 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
     };
     let ask = |sim: &mut Sim, round: Round| {
         for results in clients {
-            let due = Some((process_of(sim, results).0, round));
-            results.update(|Results { audit, .. }| (audit.round, audit.is_idle) = (due, false));
+            // A probe asks for the health or the metrics of a service, which a fault changes for good.
+            let is_probe = results.read(|own| definition.probes.iter().any(|probe| probe.name == own.client.name));
+            let due = Due { round, process: process_of(sim, results).0, reads_shared_data: is_alone && !is_probe };
+            results.update(|Results { audit, .. }| (audit.due, audit.is_idle) = (Some(due), false));
         }
         wait(sim);
     };
@@ -228,15 +239,8 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
     };
     wait(sim);
     settle(sim);
-    // No reference repeats the writes of other clients.
-    if definition.consistency.is_empty() && definition.test.is_none() {
+    if is_alone {
         sim.keep_state_for_audit();
-        // A probe asks for the health or the metrics of a service, which a fault changes for good.
-        for results in clients {
-            results.update(|Results { client, audit, .. }| {
-                audit.reads_shared_data = definition.probes.iter().all(|probe| probe.name != client.name);
-            });
-        }
     }
     ask(sim, Round::Read);
     let has_retry = |Results { audit, .. }: &Results| audit.passes.values().any(|state| state.pass.look == Look::Retry);

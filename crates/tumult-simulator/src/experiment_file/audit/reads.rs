@@ -9,7 +9,7 @@ use tumult_runtime::runtime;
 use tumult_scenario::audit::{Answer, Pass, Reading};
 use tumult_sim::Observed;
 
-use super::{POLL, PassState, reading_of, renew_session, steps};
+use super::{Due, POLL, PassState, reading_of, renew_session, steps};
 use crate::experiment_file::definition::{Client, Request};
 use crate::experiment_file::http::{Browser, Role};
 use crate::experiment_file::placeholders::Capture;
@@ -41,13 +41,14 @@ pub(in crate::experiment_file) fn answer_questions(client: &'static Client, resu
     let reader = Reader { client, names: steps::own_captures(client), login, results, browser };
     for round in [Round::Read, Round::Retry, Round::Reread] {
         results.update(|results| results.audit.is_idle = true);
-        let process = loop {
-            match results.read(|results| results.audit.round) {
-                Some((process, due)) if due == round => break process,
+        let Due { process, reads_shared_data, .. } = loop {
+            match results.read(|results| results.audit.due) {
+                Some(due) if due.round == round => break due,
                 _ => sleep(POLL),
             }
         };
-        let replies = if round == Round::Retry { reader.retry(&mut passes) } else { reader.read(&mut passes) };
+        let replies =
+            if round == Round::Retry { reader.retry(&mut passes) } else { reader.read(&mut passes, reads_shared_data) };
         let question = |(step, pass)| Question { operation: Operation { client: process, step }, pass, round };
         results.update(|results| {
             results.audit.replies.extend(replies.into_iter().map(|(key, reply)| (question(key), reply)));
@@ -85,12 +86,12 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     /// Sends each read for which a pass has the values. One that is the same for all passes is sent once.
-    fn read(&self, passes: &mut [PassState]) -> Replies {
+    fn read(&self, passes: &mut [PassState], reads_shared_data: bool) -> Replies {
         let (requests, mut replies) = (&self.client.request.0, Replies::new());
         let reads = requests.iter().zip(steps::of(self.client)).enumerate().filter(|(_, (_, step))| step.is_read);
         let (own, mut shared): (Vec<_>, Vec<_>) =
             reads.partition(|(_, (request, step))| step.is_specific || request.uses(&self.names));
-        shared.retain(|_| self.results.read(|results| results.audit.reads_shared_data));
+        shared.retain(|_| reads_shared_data);
         let mut has_visitors = false;
         for PassState { pass, captures, .. } in passes.iter_mut().filter(|state| state.pass.look > Look::None) {
             let mut missing = self.names.clone();
