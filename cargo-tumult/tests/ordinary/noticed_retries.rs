@@ -12,8 +12,8 @@ const DEPLOYMENT: &str = "title = 'charges'
     ready.port = 8000";
 
 /// Defines `send METHOD PATH`, which prints the body of a successful reply, and `charged`, the number of charges.
-const CLIENT: &str = r#"send() { curl -fsS -m 1 -X $1 http://web:8000/$2; }
-    charged() { until send GET charges; do sleep 30; done; }"#;
+const CLIENT: &str = r"send() { curl -fsS -m 1 -X $1 http://web:8000/$2; }
+    charged() { until send GET charges; do sleep 30; done; }";
 
 const DUPLICATE: [&str; 2] = ["DUPLICATED", "ran twice, and the test fails; it passes if the first attempt is lost"];
 
