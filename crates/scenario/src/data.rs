@@ -19,6 +19,8 @@ pub struct Data {
     pub rows: Vec<Row>,
     /// A line for each column, index or other object, if the [`Scope`] asks for them.
     pub schema: Vec<String>,
+    /// Each column that refers to another one, and that column, both with their tables.
+    pub foreign_keys: Vec<[(String, String); 2]>,
     /// A table or key that was too large to read.
     pub omitted: Option<String>,
     /// Whether the server may be a cache, in which a missing key does no harm.

@@ -28,7 +28,8 @@ pub(crate) fn postgres(address: &str, scope: Scope, [user, password, first]: [&s
     let mut read = |database: &str| {
         let session = [("user", user), ("password", password), ("database", database)];
         let mut client = PostgresClient::connect_with(address, &session, TIMEOUT)?;
-        let catalogues = [include_str!("postgres.sql"), include_str!("postgres_schema.sql")];
+        let catalogues =
+            [include_str!("postgres.sql"), include_str!("postgres_keys.sql"), include_str!("postgres_schema.sql")];
         read_tables(&mut data, scope, catalogues, |sql| client.query(sql)).map(|()| client)
     };
     let others =
@@ -41,22 +42,25 @@ pub(crate) fn postgres(address: &str, scope: Scope, [user, password, first]: [&s
 
 pub(crate) fn mariadb(address: &str, scope: Scope, [user, password]: [&str; 2]) -> Result<Data, Error> {
     let (mut data, mut client) = (Data::default(), MysqlClient::connect_as(address, user, password, TIMEOUT)?);
-    let catalogues = [include_str!("mariadb.sql"), include_str!("mariadb_schema.sql")];
+    let catalogues =
+        [include_str!("mariadb.sql"), include_str!("mariadb_keys.sql"), include_str!("mariadb_schema.sql")];
     read_tables(&mut data, scope, catalogues, |sql| client.query(sql))?;
     Ok(data)
 }
 
 /// Reads the columns that one query lists, each as its quoted table, the table's name, an expression and a role. The other
-/// query lists the schema.
+/// queries list the foreign keys and the schema.
 fn read_tables(
     data: &mut Data,
     scope: Scope,
-    [of_columns, of_schema]: [&str; 2],
+    [of_columns, of_keys, of_schema]: [&str; 3],
     mut query: impl FnMut(&str) -> Result<Vec<Vec<String>>, Error>,
 ) -> Result<(), Error> {
     if scope == Scope::WithSchema {
         data.schema.extend(query(of_schema)?.concat());
     }
+    let ends = |key: &Vec<String>| [0, 2].map(|table| (key[table].clone(), key[table + 1].clone()));
+    data.foreign_keys.extend(query(of_keys)?.iter().map(ends));
     for columns in query(of_columns)?.chunk_by(|one, next| one[0] == next[0]) {
         let (table, name) = (&columns[0][0], &columns[0][1]);
         let expressions: Vec<&str> = columns.iter().map(|column| &*column[2]).collect();
