@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::process::{ProcessFunction as _, program};
 use crate::sim::{Process, Sim};
-use tumult_base::VecMap;
-use tumult_runtime::runtime::Factory;
+use tumult_base::{ProcessId, VecMap};
+use tumult_kernel::disk::Disk;
+use tumult_runtime::runtime::{Factory, Run};
 
 /// The committed contents of a server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +24,8 @@ pub struct Data {
     pub foreign_keys: Vec<[(String, String); 2]>,
     /// A table or key that was too large to read.
     pub omitted: Option<String>,
+    /// The keys that the server will remove by itself.
+    pub expiring: Vec<String>,
     /// Whether the server may be a cache, in which a missing key does no harm.
     pub may_be_cache: bool,
 }
@@ -54,10 +57,24 @@ pub enum Scope {
     WithSchema,
 }
 
+impl Data {
+    /// Notes a table or a key that is too large to read. The `count` of its rows still shows a lost or a repeated one.
+    pub fn add_too_large(&mut self, collection: &str, count: usize) {
+        self.omitted = Some(collection.into());
+        self.rows.push(Row { is_item: !self.may_be_cache, ..Row::new(collection, [format!("rows={count}")]) });
+    }
+}
+
 impl Row {
     /// Creates a row of a table from its columns, each as `name=value`.
     pub fn new(table: &str, values: impl IntoIterator<Item = String>) -> Self {
         Self { collection: table.into(), values: values.into_iter().collect(), is_item: true, ..Self::default() }
+    }
+
+    /// Returns a stored value as text. Unless it is text already, its unprintable bytes are escaped.
+    pub fn text_of(bytes: &[u8]) -> String {
+        let text = str::from_utf8(bytes).ok().filter(|text| text.chars().all(|c| c.is_whitespace() || !c.is_control()));
+        text.map_or_else(|| bytes.escape_ascii().to_string(), Into::into)
     }
 
     /// Returns its columns, without the serial numbers.
@@ -77,16 +94,32 @@ pub type Dumps = VecMap<u32, Result<Data, String>>;
 
 type Reader = Arc<dyn Fn(Scope) -> Result<Data, String> + Send + Sync>;
 
+/// Returns the data in the files of a disk; `None` if it has no such files.
+pub type DiskReader = fn(&Disk, Scope) -> Option<Result<Data, String>>;
+
 /// The functions that read the servers of a run.
 #[derive(Clone, Default)]
-pub(crate) struct Readers(VecMap<u32, Reader>);
+pub(crate) struct Readers {
+    by_requests: VecMap<u32, Reader>,
+    pub(crate) of_disks: VecMap<u32, DiskReader>,
+}
 
 impl Readers {
     /// The name of the process that calls them.
     pub(crate) const PROCESS: &str = "tumult-inspector";
 
     pub(crate) fn servers(&self) -> impl Iterator<Item = u32> {
-        self.0.keys().copied()
+        self.by_requests.keys().copied()
+    }
+
+    /// Reads the disks of the `chosen` machines that answer no requests for their data. The run does not notice that.
+    pub(crate) fn read_disks(&self, run: &Run, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
+        let mut world = run.world.borrow_mut();
+        let readers =
+            self.of_disks.iter().filter(|(machine, _)| chosen(**machine) && !self.by_requests.contains_key(machine));
+        readers
+            .filter_map(|(machine, read)| Some((*machine, read(world.disks.get_mut(ProcessId(*machine)), scope)?)))
+            .collect()
     }
 
     /// Returns a program that reads the `chosen` servers, and the place of its result; `None` without such a server.
@@ -95,7 +128,7 @@ impl Readers {
         chosen: impl Fn(u32) -> bool,
         scope: Scope,
     ) -> Option<(Factory, Rc<RefCell<Option<Dumps>>>)> {
-        let mut readers = self.0.clone();
+        let mut readers = self.by_requests.clone();
         readers.retain(|server, _| chosen(*server));
         if readers.is_empty() {
             return None;
@@ -128,6 +161,6 @@ impl Sim {
     pub fn data_of(&mut self, server: Process, read: impl Fn(Scope) -> Result<Data, String> + Send + Sync + 'static) {
         crate::process::require_programs();
         self.isolate();
-        self.readers_mut().0.insert(server.0, Arc::new(read));
+        self.readers_mut().by_requests.insert(server.0, Arc::new(read));
     }
 }

@@ -1,6 +1,7 @@
 //! The part of `cargo tumult` that runs simulations itself: `experiment_file` runs an experiment that a file declares, and
 //! `ordinary` one test of an existing suite, or one program. `programs` finds the real programs for both,
 //! and `plain_test` and `retries` judge the tests in both.
+//! `sqlite` reads the databases on the disks of machines.
 //!
 //! `cargo tumult` calls [`run`] in a new process, passes its options in the `TUMULT_…` variables, and reads the results from the
 //! folder of artifacts, as it does with a test. [`Ended`] lists the exit statuses.
@@ -12,6 +13,7 @@ mod ordinary;
 mod plain_test;
 mod programs;
 mod retries;
+mod sqlite;
 
 use std::ffi::OsString;
 use std::io::Write as _;

@@ -18,7 +18,7 @@
 //! | `mapped.rs` | files that are mapped into memory |
 //! | `names.rs` | names that are not UTF-8 |
 //! | `source.rs`, `imports.rs` | folders whose content comes from outside the simulation |
-//! | `snapshot.rs` | the content of a whole disk as a value |
+//! | `snapshot.rs`, `peek.rs` | the content of a whole disk as a value, and as a view |
 //!
 //! After a power loss, the disk may show any pending write in part, sector by sector. It may show or lose any pending
 //! change of a length, and any pending creation, rename or removal. A kill loses nothing.
@@ -52,6 +52,7 @@ mod op;
 mod pages;
 mod parts;
 mod path;
+mod peek;
 mod snapshot;
 mod source;
 mod special;
@@ -78,6 +79,7 @@ pub use latent::Damage;
 pub use model::DiskModel;
 pub use op::{Action, At, Class, Fd, Metadata, OpenOptions, Synced};
 pub use parts::{PendingOperation, PendingParts};
+pub use peek::PeekedFile;
 pub use snapshot::{Entry as SnapshotEntry, Snapshot, SnapshotInternals};
 pub use source::{GENERATED_FILES, HardLinks, Imported, ImportedKind, RootSource, Source};
 pub use special::{LINKS_MAX, Last};

@@ -211,12 +211,14 @@ impl Director {
 
     async fn read_servers(&self) -> Dumps {
         let extras = &self.stage.extras;
-        let Some((program, result)) = extras.readers.program(|_| true, Scope::Rows) else { return Dumps::new() };
+        let mut dumps = extras.readers.read_disks(current(), |_| true, Scope::Rows);
+        let Some((program, result)) = extras.readers.program(|_| true, Scope::Rows) else { return dumps };
         extras.start(Readers::PROCESS, program);
         // The time limit of the run ends this loop.
         loop {
             sleep(POLL).await;
-            if let Some(dumps) = result.take() {
+            if let Some(of_servers) = result.take() {
+                dumps.extend(of_servers);
                 return dumps;
             }
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{AuditState, Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
 use crate::audit::Audit;
-use crate::data::{Data, Scope};
+use crate::data::{Data, DiskReader, Scope};
 use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
@@ -103,6 +103,9 @@ pub trait SimInternals {
 
     /// Runs until the data of a server is read. Returns `None` if it has no reader, or if the run fails.
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>>;
+
+    /// Lets searches compare the data that `read` finds on the disk of a machine.
+    fn data_on_disk(&mut self, machine: Process, read: DiskReader);
 
     /// Returns the violations that the run has collected.
     fn violations(&self) -> Vec<Violation>;
@@ -260,6 +263,10 @@ impl SimInternals for Sim {
 
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>> {
         self.read_data(|other| other == server.0, scope).remove(&server.0)
+    }
+
+    fn data_on_disk(&mut self, machine: Process, read: DiskReader) {
+        self.readers_mut().of_disks.insert(machine.0, read);
     }
 
     fn violations(&self) -> Vec<Violation> {

@@ -50,9 +50,12 @@ impl Sim {
 
     /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.
     pub(super) fn read_data(&mut self, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
-        let Some((program, result)) = self.extras.readers.program(chosen, scope) else { return Dumps::new() };
+        let mut dumps = self.extras.readers.read_disks(&self.run, &chosen, scope);
+        let Some((program, result)) = self.extras.readers.program(chosen, scope) else { return dumps };
         self.extras.start(Readers::PROCESS, program);
         self.advance(Until::Condition(&mut || result.borrow().is_some()));
-        result.take().unwrap_or_default()
+        let Some(of_servers) = result.take() else { return Dumps::new() };
+        dumps.extend(of_servers);
+        dumps
     }
 }

@@ -172,6 +172,7 @@ fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration, d
     let process = x.process(name, commands.fold(program, |program, command| program.executable(&command.0[0])));
     x.inner().executables.borrow_mut().incidents.requesters.push(process);
     x.disk(process, disk);
+    x.data_on_disk(process, crate::sqlite::read_disk);
     client.request.0.iter().for_each(|request| x.declare_timeout(process, request.timeout.0));
     for invariant in read_back::invariants(client) {
         x.at_end(invariant, &results);

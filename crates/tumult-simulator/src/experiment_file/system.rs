@@ -54,6 +54,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
                 .clock_read
                 .iter()
                 .for_each(|it| sim.clock(process, tumult_sim::time::ClockConfig::default().read(it.0)));
+            sim.data_on_disk(process, crate::sqlite::read_disk);
             handle_exits(sim, process, machine);
             sim.start_after(process, if machine.service.is_some() { presets.clone() } else { earlier.clone() });
             if !machine.awaited_ports.is_empty() {

@@ -20,6 +20,7 @@ mod reports;
 mod requests;
 mod scripts;
 mod searches;
+mod sqlite;
 mod starts;
 mod stories;
 mod verdicts;

@@ -37,7 +37,9 @@ impl Sim {
         if !is_wanted || self.has_failed() || self.startup.remains.as_ref().is_some_and(|it| it.kind == kind) {
             return;
         }
-        let dumps = self.read_data(|_| true, Scope::WithSchema);
+        // A second start can leave backups and records in files, for which the references have no counterpart.
+        let servers: Vec<u32> = self.extras.readers.servers().collect();
+        let dumps = self.read_data(|server| servers.contains(&server), Scope::WithSchema);
         if dumps.is_empty() {
             self.run.with_ledger(|ledger| ledger.meet(Obligation::Omissions, "the data after an interrupted start", 1));
         }
