@@ -151,7 +151,7 @@ fn effect_of_a_trigger_counts_although_the_test_cleans_up() {
 #[test]
 fn retry_that_cannot_be_checked_fails_a_strict_test() {
     let script = r#"$CLI -c "create table t as select generate_series(0, 50000) as n";
-        $CLI -c "insert into t values (1)" || $CLI -c "insert into t values (1)""#;
+        $CLI -c "update t set n = n - 1 where n < 1" || $CLI -c "update t set n = n - 1 where n < 1""#;
     search(&User::new("requests unchecked"), "--server postgres --strict --allow missing-timeouts", script)
         .has(1, &["was sent again, but", "unchecked-retries"]);
 }

@@ -13,12 +13,17 @@ WITH own AS (
 )
 SELECT concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`'), table_name,
     concat('concat(', quote(concat(column_name, '=')), ', ifnull(', CASE
-        WHEN data_type REGEXP 'blob|binary|bit' THEN concat('lower(hex(', quoted, '))')
+        -- A result beyond `max_allowed_packet` would be NULL.
+        WHEN data_type REGEXP 'blob|binary|bit|geom|point|linestring|polygon|vector'
+            THEN concat('if(length(', quoted, ') > 65535, md5(', quoted, '), lower(hex(', quoted, ')))')
+        -- As text, a FLOAT has only six digits.
+        WHEN data_type = 'float' THEN concat('cast(', quoted, ' + 0e0 AS char)')
         ELSE concat('cast(', quoted, ' AS char)')
     END, ', ''NULL''))'),
     CASE WHEN extra LIKE '%auto_increment%' THEN 'serial'
         WHEN (table_schema, table_name, column_name) IN (SELECT * FROM referring) THEN 'reference'
         ELSE 'value'
-    END
+    END,
+    concat(table_schema, '.', table_name)
 FROM own
 ORDER BY table_schema, table_name, ordinal_position

@@ -8,3 +8,6 @@ FROM information_schema.statistics WHERE table_schema NOT IN ('information_schem
 UNION ALL
 SELECT concat('constraint ', constraint_name, ' on ', table_name, ' ', constraint_type)
 FROM information_schema.table_constraints WHERE table_schema NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')
+UNION ALL
+SELECT concat('trigger ', trigger_name, ' on ', event_object_table)
+FROM information_schema.triggers WHERE trigger_schema NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')

@@ -1,16 +1,31 @@
 //! Reads all committed data of a server, for the searches that compare it.
 
+mod tables;
+
 use std::time::Duration;
 
+use percent_encoding::percent_decode_str;
 use tumult_sim::data::{Data, Row, Scope};
 use tumult_sim::{Process, Sim};
 
 use crate::clients::{Error, MysqlClient, PostgresClient, RedisClient};
+use tables::{Catalogue, Tables};
 
 /// The limit for each wait, in virtual time.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of rows up to which searches compare a table or a key. A larger one would make each check take seconds.
 pub const ROWS_MAX: usize = 50_000;
+
+const POSTGRES: Catalogue = Catalogue {
+    columns: include_str!("postgres.sql"),
+    keys: include_str!("postgres_keys.sql"),
+    schema: include_str!("postgres_schema.sql"),
+};
+const MARIADB: Catalogue = Catalogue {
+    columns: include_str!("mariadb.sql"),
+    keys: include_str!("mariadb_keys.sql"),
+    schema: include_str!("mariadb_schema.sql"),
+};
 
 /// Lets searches call `read` with the address of a server.
 pub(crate) fn declare(
@@ -24,57 +39,29 @@ pub(crate) fn declare(
 
 /// Reads all databases as a `user`, beginning with `first`.
 pub(crate) fn postgres(address: &str, scope: Scope, [user, password, first]: [&str; 3]) -> Result<Data, Error> {
-    let mut data = Data::default();
+    let mut tables = Tables::default();
     let mut read = |database: &str| {
-        let session = [("user", user), ("password", password), ("database", database)];
+        // A policy that hides rows from this user must be an error.
+        let session = [("user", user), ("password", password), ("database", database), ("row_security", "off")];
         let mut client = PostgresClient::connect_with(address, &session, TIMEOUT)?;
-        let catalogues =
-            [include_str!("postgres.sql"), include_str!("postgres_keys.sql"), include_str!("postgres_schema.sql")];
-        read_tables(&mut data, scope, catalogues, |sql| client.query(sql)).map(|()| client)
+        tables.read(scope, &POSTGRES, |sql| client.query(sql)).map(|()| client)
     };
     let others =
         "SELECT datname FROM pg_database WHERE datallowconn AND datname NOT IN ('template1', current_database())";
     for database in read(first)?.query(others)?.concat() {
         read(&database)?;
     }
-    Ok(data)
+    Ok(tables.into_data())
 }
 
 pub(crate) fn mariadb(address: &str, scope: Scope, [user, password]: [&str; 2]) -> Result<Data, Error> {
-    let (mut data, mut client) = (Data::default(), MysqlClient::connect_as(address, user, password, TIMEOUT)?);
-    let catalogues =
-        [include_str!("mariadb.sql"), include_str!("mariadb_keys.sql"), include_str!("mariadb_schema.sql")];
-    read_tables(&mut data, scope, catalogues, |sql| client.query(sql))?;
-    Ok(data)
+    let (mut tables, mut client) = (Tables::default(), MysqlClient::connect_as(address, user, password, TIMEOUT)?);
+    tables.read(scope, &MARIADB, |sql| client.query(sql))?;
+    Ok(tables.into_data())
 }
 
-/// Reads the columns that one query lists, each as its quoted table, the table's name, an expression and a role. The other
-/// queries list the foreign keys and the schema.
-fn read_tables(
-    data: &mut Data,
-    scope: Scope,
-    [of_columns, of_keys, of_schema]: [&str; 3],
-    mut query: impl FnMut(&str) -> Result<Vec<Vec<String>>, Error>,
-) -> Result<(), Error> {
-    if scope == Scope::WithSchema {
-        data.schema.extend(query(of_schema)?.concat());
-    }
-    let ends = |key: &Vec<String>| [0, 2].map(|table| (key[table].clone(), key[table + 1].clone()));
-    data.foreign_keys.extend(query(of_keys)?.iter().map(ends));
-    for columns in query(of_columns)?.chunk_by(|one, next| one[0] == next[0]) {
-        let (table, name) = (&columns[0][0], &columns[0][1]);
-        let expressions: Vec<&str> = columns.iter().map(|column| &*column[2]).collect();
-        let rows = query(&format!("SELECT {} FROM {table} LIMIT {}", expressions.join(", "), ROWS_MAX + 1))?;
-        let row = |all: Vec<String>| {
-            let [values, serials, references] = ["value", "serial", "reference"].map(|role| {
-                all.iter().zip(columns).filter(|(_, column)| column[3] == role).map(|it| it.0.clone()).collect()
-            });
-            Row { collection: name.clone(), values, serials, references, is_item: true }
-        };
-        add(data, name, rows.into_iter().map(row));
-    }
-    Ok(())
-}
+/// The name, the type and the rows of a key, its database, and 1 if it expires.
+type Key = (String, String, Vec<Vec<String>>, u32, u8);
 
 /// Reads all keys. The `password`, which can follow a user, is written as in a configuration file.
 pub(crate) fn redis(address: &str, scope: Scope, password: Option<&str>) -> Result<Data, Error> {
@@ -82,19 +69,22 @@ pub(crate) fn redis(address: &str, scope: Scope, password: Option<&str>) -> Resu
     data.may_be_cache = true;
     password.iter().try_for_each(|password| client.call_inline(&format!("AUTH {password}")).map(drop))?;
     let reply = client.call(["EVAL", include_str!("redis.lua"), "0"])?;
-    let keys: Vec<(String, String, Vec<Vec<String>>)> =
-        serde_json::from_value(reply).map_err(|error| Error::Unexpected(error.to_string()))?;
-    for (key, kind, rows) in keys.into_iter().filter(|(_, kind, _)| kind != "head" || scope == Scope::WithOrder) {
-        let is_item = ["list", "stream"].contains(&&*kind);
-        add(&mut data, &key, rows.into_iter().map(|values| Row { is_item, ..Row::new(&key, values) }));
+    let keys: Vec<Key> = serde_json::from_value(reply).map_err(|error| Error::Unexpected(error.to_string()))?;
+    let text_of = |escaped: &String| Row::text_of(&percent_decode_str(escaped).collect::<Vec<u8>>());
+    for (key, kind, rows, database, expires) in keys.iter().filter(|key| key.1 != "head" || scope == Scope::WithOrder) {
+        let (key, is_item) = (text_of(key), ["list", "stream"].contains(&kind.as_str()));
+        let properties =
+            [(*database > 0).then(|| format!("in-database={database}")), (*expires == 1).then(|| "expires=yes".into())];
+        let row = |values: &Vec<String>| {
+            let columns = values.iter().map(text_of).chain(properties.iter().flatten().cloned());
+            Row { is_item, ..Row::new(&key, columns) }
+        };
+        if rows.len() > ROWS_MAX {
+            data.add_too_large(&key, rows.len());
+        } else {
+            data.rows.extend(rows.iter().map(row));
+        }
+        data.expiring.extend((*expires == 1).then_some(key));
     }
     Ok(data)
-}
-
-fn add(data: &mut Data, name: &str, rows: impl ExactSizeIterator<Item = Row>) {
-    if rows.len() > ROWS_MAX {
-        data.omitted = Some(name.into());
-    } else {
-        data.rows.extend(rows);
-    }
 }

@@ -7,6 +7,7 @@ mod captures;
 mod deployments;
 mod disks;
 mod drawn;
+mod dumps;
 mod effects;
 mod failed_starts;
 mod failure_modes;
