@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::data::Dumps;
 use crate::fault::FaultKind;
+use crate::timing::Sample;
 use tumult_base::{Time, VecMap, VecSet};
 use tumult_oracle::{Look, Question};
 use tumult_runtime::runtime::Failure;
@@ -97,6 +98,10 @@ pub struct Observations {
     pub flows: Vec<Flow>,
     /// The state of the system after these flows, unless other clients have changed it too.
     pub last_state: Option<LastState>,
+    /// The time from which the run has waited for its background work before that state.
+    pub settled_from: Option<Time>,
+    /// The samples for which the search has asked.
+    pub samples: Vec<Sample>,
     /// All failures that the search has found in the run, the gravest first.
     pub findings: Vec<Failure>,
 }
@@ -158,7 +163,7 @@ pub struct Pass {
 }
 
 /// The reply to a step.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reading {
     /// Its kind.
     pub answer: Answer,

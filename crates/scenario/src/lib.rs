@@ -16,6 +16,7 @@ pub mod process;
 pub mod races;
 pub mod requests;
 pub mod sim;
+pub mod timing;
 pub mod verdict;
 
 #[cfg(all(answers_libc, feature = "programs"))]

@@ -6,6 +6,7 @@ use super::{PlannedFaultInternals as _, Process, Sim};
 use crate::audit::{Audit, Flow, LastState, Observations, Stop, Tolerance};
 use crate::data::Scope;
 use crate::fault::{Outcome, Profile, When};
+use crate::timing::{Sample, Timing};
 use tumult_base::{ProcessId, Time};
 use tumult_oracle::Schedule;
 
@@ -13,7 +14,7 @@ use tumult_oracle::Schedule;
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
 
-type Follow = Box<dyn Fn(&Schedule)>;
+type Follow = Box<dyn Fn(&Schedule, Option<&Timing>)>;
 
 /// The state of a run that concerns its audit.
 #[derive(Default)]
@@ -25,9 +26,14 @@ pub struct AuditState {
     pub dependencies: Vec<Process>,
     /// Returns whether all flows have worked since a time. Only a test without checks of its own has it.
     pub works_since: Option<Box<dyn Fn(Time) -> bool>>,
-    /// Hands a schedule to the clients, if they can follow one.
+    /// Hands a schedule and its timing to the clients, if they can follow one.
     pub follow: Option<Follow>,
-    last_state: Option<LastState>,
+    /// The data of the servers, once it is read.
+    pub last_state: Option<LastState>,
+    /// The time from which the clients have waited for the background work.
+    pub settled_from: Option<Time>,
+    /// The samples for which the search has asked.
+    pub samples: Vec<Sample>,
     /// The time at which the workload has ended.
     idle_since: Option<Time>,
 }
@@ -77,7 +83,7 @@ impl Sim {
     /// Lets the clients of a reference begin their schedule. Returns the time of its last pass; `None` for any other run.
     pub(crate) fn begin_schedule(&self) -> Option<Time> {
         let (schedule, follow) = self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
-        follow(schedule);
+        follow(schedule, self.config.search.timing.as_deref());
         Some(self.now() + schedule.passes.iter().map(|pass| pass.at).max().unwrap_or_default())
     }
 
@@ -112,6 +118,7 @@ impl Sim {
             return Observations::default();
         }
         let (flows, last_state) = (std::mem::take(&mut self.audit.flows), self.audit.last_state.take());
+        let samples = std::mem::take(&mut self.audit.samples);
         let mut budgets = self.profiles().map(|profile| self.complete(profile).budget).chain(self.complete_budget());
         let is_over_budget = budgets.any(|budget| self.excess_over(&budget).is_some());
         let down = self.processes().into_iter().filter_map(|it| Some((it.0, self.why_down(it, faults)?))).collect();
@@ -132,6 +139,8 @@ impl Sim {
             down,
             flows,
             last_state,
+            settled_from: self.audit.settled_from,
+            samples,
             findings: vec![],
         }
     }

@@ -42,6 +42,7 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search =
         SearchOptions { style: Style::AsIs, budgeted: false, lists_requests: config.needs_tap(), ..options(config) };
     (search.skips_random_faults, search.audit, search.schedule) = (false, None, None);
+    (search.timing, search.samples) = (None, vec![]);
     search.redraws = search.split_redraws().0.to_vec();
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();

@@ -108,6 +108,10 @@ pub struct SearchOptions {
     pub audit: Option<crate::audit::Audit>,
     /// Set if the run is a reference, whose clients follow this schedule.
     pub schedule: Option<Box<tumult_oracle::Schedule>>,
+    /// Set if the workload has effects that come late or expire.
+    pub timing: Option<Box<crate::timing::Timing>>,
+    /// The times after its schedule at which a reference takes samples, instead of its last state.
+    pub samples: Vec<Duration>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

@@ -24,6 +24,7 @@ mod searches;
 mod sqlite;
 mod starts;
 mod stories;
+mod timing;
 mod verdicts;
 
 use std::fs;

@@ -1,8 +1,10 @@
 //! Records the flows of a file for the checks of `search = "auto"`, which compare them with those of fault-free runs.
 //!
 //! After POST, each client keeps sending until its flow works. In a `reference`, it follows a schedule instead. Once the
-//! background work is done, the servers are read, and the clients repeat their `reads`. `steps` tells reads from writes.
+//! background work is done, the servers are read, and the clients repeat their `reads`. `steps` tells reads from writes,
+//! and `expiry` keeps the data that would be gone by then.
 
+mod expiry;
 mod reads;
 mod reference;
 mod steps;
@@ -22,6 +24,7 @@ use super::placeholders::Capture;
 use super::request::{Answer, Failed, Reason, send};
 use super::results::Results;
 use super::session::Session;
+use expiry::{WatchedKeys, WatchedReads};
 pub(super) use reads::answer_questions;
 pub(super) use reference::follow;
 
@@ -47,6 +50,7 @@ pub(super) struct Record {
     /// Whether it waits for the next round.
     is_idle: bool,
     replies: VecMap<Question, Reading>,
+    watched: WatchedReads,
 }
 
 /// The round of questions that a client must ask now.
@@ -112,8 +116,9 @@ impl Record {
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
     let with_process = |results: &Observed<Results>| (process_of(sim, results).0, results.clone());
     let followers: Vec<_> = clients.iter().map(with_process).collect();
-    sim.audit_state().follow = Some(Box::new(move |schedule| {
+    sim.audit_state().follow = Some(Box::new(move |schedule, timing| {
         for (process, results) in &followers {
+            expiry::begin(results, *process, timing);
             let mut script = schedule.clone();
             script.passes.retain(|pass| pass.client == *process);
             results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
@@ -187,9 +192,10 @@ fn repeat_setup<'a>(results: &Observed<Results>, steps: impl IntoIterator<Item =
 pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>]) {
     let Some(audit) = sim.audit() else { return };
     if clients.iter().any(|results| results.read(|results| results.audit.is_questioned)) {
+        let delay = sim.search_options().timing.as_ref().map_or(Duration::ZERO, |timing| timing.delay);
         // Data that expires or that a timer writes must differ between a reference and its variation.
         let is_varied = sim.reference_schedule().is_some_and(|schedule| schedule.is_varied);
-        question(sim, definition, clients, audit.settling() * (1 + u32::from(is_varied)));
+        question(sim, definition, clients, delay + audit.settling() * (1 + u32::from(is_varied)));
     }
     for results in clients {
         let process = process_of(sim, results);
@@ -217,12 +223,14 @@ pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observ
 fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results>], settling: Duration) {
     // No reference repeats the writes of other clients.
     let is_alone = definition.consistency.is_empty() && definition.test.is_none();
-    let wait = |sim: &mut Sim| {
+    let wait = |sim: &mut Sim, meanwhile: &mut dyn FnMut(&mut Sim)| {
         let is_busy = |sim: &Sim, results: &Observed<Results>| {
             let works = results.read(|results| !results.audit.is_idle && failed_setup(results).is_none());
             works && sim.is_running(process_of(sim, results))
         };
-        while clients.iter().any(|results| is_busy(sim, results)) && sim.advance_in_audit(sim.now() + POLL) {}
+        while clients.iter().any(|results| is_busy(sim, results)) && sim.advance_in_audit(sim.now() + POLL) {
+            meanwhile(sim);
+        }
     };
     let ask = |sim: &mut Sim, round: Round| {
         for results in clients {
@@ -231,23 +239,41 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
             let due = Due { round, process: process_of(sim, results).0, reads_shared_data: is_alone && !is_probe };
             results.update(|Results { audit, .. }| (audit.due, audit.is_idle) = (Some(due), false));
         }
-        wait(sim);
+        wait(sim, &mut |_| ());
     };
-    let settle = |sim: &mut Sim| {
+    let settle = |sim: &mut Sim, meanwhile: &mut dyn FnMut(&mut Sim)| {
         let end = sim.now() + settling;
-        while sim.now() < end && sim.advance_in_audit(end.min(sim.now() + Duration::from_secs(1))) {}
+        while sim.now() < end && sim.advance_in_audit(end.min(sim.now() + Duration::from_secs(1))) {
+            meanwhile(sim);
+        }
     };
-    wait(sim);
-    settle(sim);
+    let (mut keys, samples) = (WatchedKeys::new(sim), sim.search_options().samples.clone());
+    let is_reference = sim.reference_schedule().is_some();
+    for results in clients {
+        expiry::begin(results, process_of(sim, results).0, sim.search_options().timing.as_deref());
+    }
+    // Until then, a disturbed run must not depend on its timing, which depends on the time of its first look.
+    wait(sim, &mut |sim| {
+        if is_reference {
+            keys.look(sim, clients, false);
+        }
+    });
+    if !samples.is_empty() {
+        return expiry::take_samples(sim, clients, &samples);
+    }
+    sim.audit_state().settled_from = Some(sim.now());
+    keys.look(sim, clients, true);
+    settle(sim, &mut |sim| keys.look(sim, clients, false));
     if is_alone {
         sim.keep_state_for_audit();
+        keys.restore(sim);
     }
     ask(sim, Round::Read);
     let has_retry = |Results { audit, .. }: &Results| audit.passes.values().any(|state| state.pass.look == Look::Retry);
     // The invariants of a file do not expect retries.
     if definition.invariants.is_empty() && clients.iter().any(|results| results.read(has_retry)) {
         ask(sim, Round::Retry);
-        settle(sim);
+        settle(sim, &mut |_| ());
         ask(sim, Round::Reread);
     }
 }

@@ -9,7 +9,7 @@ use tumult_runtime::runtime;
 use tumult_scenario::audit::{Answer, Pass, Reading};
 use tumult_sim::Observed;
 
-use super::{Due, POLL, PassState, reading_of, renew_session, steps};
+use super::{Due, POLL, PassState, expiry, reading_of, renew_session, steps};
 use crate::experiment_file::definition::{Client, Request};
 use crate::experiment_file::http::{Browser, Role};
 use crate::experiment_file::placeholders::Capture;
@@ -36,19 +36,26 @@ pub(in crate::experiment_file) fn answer_questions(client: &'static Client, resu
         }
     });
     let mut passes: Vec<PassState> = results.read(|results| results.audit.passes.values().cloned().collect());
-    let (browser, login) =
-        results.read(|results| (results.browser.clone(), results.audit.logged_in_at.map(|_| results.captures.clone())));
-    let reader = Reader { client, names: steps::own_captures(client), login, results, browser };
+    let reader = Reader::new(client, results);
     for round in [Round::Read, Round::Retry, Round::Reread] {
         results.update(|results| results.audit.is_idle = true);
         let Due { process, reads_shared_data, .. } = loop {
             match results.read(|results| results.audit.due) {
                 Some(due) if due.round == round => break due,
-                _ => sleep(POLL),
+                _ if round == Round::Read => expiry::look(client, results),
+                _ => {}
             }
+            sleep(POLL);
         };
-        let replies =
-            if round == Round::Retry { reader.retry(&mut passes) } else { reader.read(&mut passes, reads_shared_data) };
+        let mut replies = if round == Round::Retry {
+            reader.retry(&mut passes)
+        } else {
+            reader.read(&mut passes, reads_shared_data, None)
+        };
+        results.read(|Results { audit, .. }| match round {
+            Round::Read => audit.watched.restore(&mut replies),
+            _ => audit.watched.omit(&mut replies),
+        });
         let question = |(step, pass)| Question { operation: Operation { client: process, step }, pass, round };
         results.update(|results| {
             results.audit.replies.extend(replies.into_iter().map(|(key, reply)| (question(key), reply)));
@@ -56,6 +63,16 @@ pub(in crate::experiment_file) fn answer_questions(client: &'static Client, resu
         passes.retain(|state| state.pass.look == Look::Retry);
     }
     results.update(|results| results.audit.is_idle = true);
+}
+
+/// Sends the reads about some `passes` outside the rounds: those of some `steps`, or else all.
+pub(super) fn read_now(
+    client: &'static Client,
+    results: &Observed<Results>,
+    passes: &mut [PassState],
+    steps: Option<&[usize]>,
+) -> Replies {
+    Reader::new(client, results).read(passes, true, steps)
 }
 
 /// Reads each pass that can have data. Within an outage, only the first and the last one can have reached a server.
@@ -72,7 +89,7 @@ fn choose_looks(client: &Client, mut passes: Vec<&mut Pass>) {
 }
 
 /// Replies, by the index of their step and by the pass whose data they show.
-type Replies = VecMap<(usize, Option<u64>), Reading>;
+pub(super) type Replies = VecMap<(usize, Option<u64>), Reading>;
 
 struct Reader<'a> {
     client: &'static Client,
@@ -84,11 +101,18 @@ struct Reader<'a> {
     browser: Browser,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(client: &'static Client, results: &'a Observed<Results>) -> Self {
+        let (browser, login) = results
+            .read(|results| (results.browser.clone(), results.audit.logged_in_at.map(|_| results.captures.clone())));
+        Self { client, names: steps::own_captures(client), login, results, browser }
+    }
+
     /// Sends each read for which a pass has the values. One that is the same for all passes is sent once.
-    fn read(&self, passes: &mut [PassState], reads_shared_data: bool) -> Replies {
+    fn read(&self, passes: &mut [PassState], reads_shared_data: bool, only: Option<&[usize]>) -> Replies {
         let (requests, mut replies) = (&self.client.request.0, Replies::new());
-        let reads = requests.iter().zip(steps::of(self.client)).enumerate().filter(|(_, (_, step))| step.is_read);
+        let reads = requests.iter().zip(steps::of(self.client)).enumerate();
+        let reads = reads.filter(|(index, (_, step))| step.is_read && only.is_none_or(|steps| steps.contains(index)));
         let (own, mut shared): (Vec<_>, Vec<_>) =
             reads.partition(|(_, (request, step))| step.is_specific || request.uses(&self.names));
         shared.retain(|_| reads_shared_data);

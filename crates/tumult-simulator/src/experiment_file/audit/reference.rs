@@ -1,12 +1,11 @@
 //! The work of a client in a reference: the passes of a schedule, one after the other.
 
-use std::thread::sleep;
 use std::time::Instant;
 
 use tumult_oracle::{Extent, Schedule};
 use tumult_sim::Observed;
 
-use super::{PassState, answer_questions, repeat_setup};
+use super::{PassState, answer_questions, expiry, repeat_setup};
 use crate::experiment_file::definition::Client;
 use crate::experiment_file::http::Role;
 use crate::experiment_file::request::send;
@@ -20,7 +19,7 @@ pub(in crate::experiment_file) fn follow(client: &'static Client, results: &Obse
     results.update(|results| results.begun = 1);
     for pass in &script.passes {
         let at = if script.is_varied { pass.at * 3 / 2 } else { pass.at };
-        sleep((begun + at).saturating_duration_since(Instant::now()));
+        expiry::sleep_until(client, results, begun + at);
         if pass.follows_setup {
             repeat_setup(results, &client.setup);
         }
