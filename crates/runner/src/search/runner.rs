@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::debug;
-use super::exhaust::{Auditor, Comparison, Races, Restarts};
+use super::exhaust::{Auditor, Comparison, Races, Restarts, Timings};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -62,6 +62,8 @@ pub(crate) struct Runner<'a> {
     pub(super) restarts: Arc<Restarts>,
     /// Judges the runs that ask for an audit.
     pub(super) auditor: Option<Arc<Auditor>>,
+    /// Tells these runs when to look at their data.
+    pub(super) timings: Arc<Timings>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -91,6 +93,7 @@ impl<'a> Runner<'a> {
             races: Some(Arc::default()),
             restarts: Arc::default(),
             auditor: Some(Arc::default()),
+            timings: Arc::default(),
             isolator,
         }
     }
@@ -116,6 +119,7 @@ impl<'a> Runner<'a> {
             races: self.races.clone(),
             restarts: Arc::clone(&self.restarts),
             auditor: self.auditor.clone(),
+            timings: Arc::clone(&self.timings),
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -151,7 +155,9 @@ impl<'a> Runner<'a> {
 
     /// Returns the settings with which a run must be repeated, because it has shown what its faults need.
     pub(super) fn replacement(&self, config: &SimConfig, outcome: &RunOutcome) -> Option<SimConfig> {
-        with_early_faults(config, outcome).or_else(|| self.races.as_ref()?.prepare(self, config, outcome))
+        with_early_faults(config, outcome)
+            .or_else(|| self.races.as_ref()?.prepare(self, config, outcome))
+            .or_else(|| self.auditor.as_ref().and_then(|_| self.timings.correct(self, config, outcome)))
     }
 
     /// Changes the verdict of a run, if the search expects its failure or has checks of its own.

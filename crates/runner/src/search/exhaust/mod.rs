@@ -41,7 +41,7 @@ pub(super) use bounds::{Bounds, CompleteBounds};
 pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
 use progress::Progress;
-pub(super) use requests::{Auditor, Comparison, HALF_STARTED, Races, Restarts, audit, describe_disturbances};
+pub(super) use requests::{Auditor, Comparison, HALF_STARTED, Races, Restarts, Timings, audit, describe_disturbances};
 pub use requests::{
     CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
 };

@@ -34,7 +34,7 @@ pub(super) use case::Case;
 use schedule::Schedule;
 pub(super) use survey::Survey;
 use trial::Trial;
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{VecMap, counted};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
@@ -110,7 +110,10 @@ impl Search {
         let run = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &run));
         if let Some(auditor) = &runner.auditor {
-            let evidence = auditor.remember(runner, &config, &run);
+            let mut omissions = Ledger::default();
+            config.search.timing = runner.timings.of_undisturbed(runner, (&config, &run), &mut omissions);
+            let mut evidence = auditor.remember(runner, &config, &run);
+            evidence.add(omissions);
             self.state.ledger().add(evidence);
         }
         (SimConfig { plan: Some(run.plan.clone()), ..config }, run)

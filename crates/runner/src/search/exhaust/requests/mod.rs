@@ -27,6 +27,7 @@ mod revision;
 mod series;
 mod shape;
 mod state;
+mod timing;
 
 use std::time::Instant;
 
@@ -51,6 +52,7 @@ pub(in crate::search) use races::Races;
 pub(in crate::search) use remains::{HALF_STARTED, Restarts};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
+pub(in crate::search) use timing::Timings;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
