@@ -1,25 +1,13 @@
 //! [`judge`]: names the harm in each mismatch between a run and its nearest reference.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mismatch::Mismatch;
-use crate::nearest::{self, Nearest};
-use crate::noise::{Noise, Row, View, is_blank};
+use crate::nearest::{self, Bounds, Nearest};
+use crate::noise::{Noise, Row, View};
 use crate::observation::{Answer, Observation, Place, Question, Round, STATUS, Source};
-use crate::{Extent, History, Operation, Profile, References, Schedule};
-
-/// The ways in which a run can differ from its references, the gravest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Harm {
-    /// An acknowledged write lacks an effect.
-    Lost,
-    /// It has another effect than usual.
-    Wrong,
-    /// A failed write has a part of its effects.
-    Partial,
-    /// A write has an effect too often.
-    Duplicated,
-}
+use crate::value::{self, VARYING, is_blank};
+use crate::{Difference, Extent, Harm, History, Operation, Profile, References, Schedule};
 
 /// The effort with which a difference is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,27 +16,6 @@ pub enum Rigour {
     Suspect,
     /// The nearest reference is also repeated with variations, which excuses the noise of its own schedule.
     Confirm,
-}
-
-/// One harm at one place.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Difference {
-    /// Its kind.
-    pub harm: Harm,
-    /// Whether it fails the run. Otherwise the system may have taken another path on purpose, such as a fallback.
-    pub is_reliable: bool,
-    /// The write whose effect differs; `None` if no write changes the place.
-    pub operation: Option<Operation>,
-    /// The place, without the values in its name.
-    pub place: Place,
-    /// The request whose reply differs.
-    pub question: Option<Question>,
-    /// The fields that only the reference has; `None` if it lacks the item.
-    pub expected: Option<Row>,
-    /// The fields that only the run has; `None` if it lacks the item.
-    pub actual: Option<Row>,
-    /// The number of items that differ in this way. The fields are those of the first.
-    pub count: usize,
 }
 
 /// The result of a comparison.
@@ -131,18 +98,16 @@ impl Case<'_> {
             let Some((harm, is_reliable, operation)) = finding else { continue };
             let is_reliable =
                 is_reliable && !(self.history.has_repetitions && matches!(harm, Harm::Duplicated | Harm::Wrong));
-            let (place, question) = mismatch.group.clone();
+            let place = &mismatch.group.0;
             let is_same = |known: &&mut Difference| {
-                (known.harm, known.is_reliable, known.operation, &known.place) == (harm, is_reliable, operation, &place)
+                (known.harm, known.is_reliable, known.operation, &known.place) == (harm, is_reliable, operation, place)
             };
             if let Some(known) = differences.iter_mut().find(is_same) {
                 known.count += 1;
                 continue;
             }
-            let [lacks, adds] = mismatch.fields();
-            let (expected, actual) =
-                (mismatch.expected.as_ref().map(|_| lacks), mismatch.actual.as_ref().map(|_| adds));
-            differences.push(Difference { harm, is_reliable, operation, place, question, expected, actual, count: 1 });
+            let views = [self.run, &candidate.view];
+            differences.push(Difference { operation, ..Difference::of(mismatch, views, harm, is_reliable) });
         }
         differences.sort_by_key(|difference| (!difference.is_reliable, difference.harm));
         Judgement { differences, nearest: self.history.schedule(&candidate.extents, false), is_complete: *is_certain }
@@ -228,9 +193,10 @@ impl Case<'_> {
         let (harm, is_reliable, write) = match (&mismatch.expected, &mismatch.actual) {
             (None, _) => self.of_excess(mismatch, is_confirmed)?,
             (Some(_), Some(_)) => self.of_change(mismatch).unwrap_or((Harm::Wrong, false, Some(first))),
-            (Some(_), None) => {
+            (Some(row), None) => {
                 let adding = self.profile.writers(place).find(|(_, effect)| effect.adds);
-                (Harm::Lost, true, Some(adding.map_or(first, |(writer, _)| writer)))
+                let is_data = !(place.source.is_table() && self.profile.noise.is_mark_of_time(place, row));
+                (Harm::Lost, is_data, Some(adding.map_or(first, |(writer, _)| writer)))
             }
         };
         let Some(failed) = self.failed_writer(place).filter(|_| !is_confirmed) else {
@@ -240,9 +206,22 @@ impl Case<'_> {
         let is_incomplete = if self.profile.shows_at(failed, Source::is_reply) {
             harm == Harm::Lost
         } else {
-            !self.profile.shows_at(failed, |source| source == Source::Call)
+            !self.profile.shows_at(failed, |source| source == Source::Call) && !self.has_recorded_failure()
         };
         Some((Harm::Partial, is_reliable && is_incomplete, Some(failed)))
+    }
+
+    /// Returns whether a row has a text that no reference has, such as the state of work that has been given up.
+    fn has_recorded_failure(&self) -> bool {
+        let views = self.nearest.bounds.iter().flat_map(Bounds::views);
+        let is_new = |mismatch: &Mismatch| {
+            let rows = || views.clone().filter_map(|view| view.groups.get(&mismatch.group)).flat_map(BTreeMap::keys);
+            let is_text =
+                |value: &str| !is_blank(value) && !value.starts_with(VARYING) && value::number(value).is_none();
+            mismatch.fields()[1].iter().any(|field| is_text(&field.1) && rows().all(|row| !row.contains(field)))
+        };
+        let mut written = self.nearest.candidate.mismatches.iter();
+        written.any(|mismatch| self.profile.writers(&mismatch.group.0).next().is_some() && is_new(mismatch))
     }
 
     /// Judges an item that the reference lacks.
@@ -278,7 +257,7 @@ impl Case<'_> {
     /// Judges a stored item with other values. Returns `None` unless a lost or a repeated write explains one of them.
     fn of_change(&self, mismatch: &Mismatch) -> Option<Finding> {
         let (place, [lacks, adds]) = (&mismatch.group.0, mismatch.fields());
-        let number = |row: &Row, path: &String| row.iter().find(|field| field.0 == *path)?.1.parse::<f64>().ok();
+        let number = |row: &Row, path: &String| value::number(&row.iter().find(|field| field.0 == *path)?.1);
         let present: BTreeSet<&String> =
             adds.iter().filter(|(_, value)| !is_blank(value)).map(|(path, _)| path).collect();
         self.profile.writers(place).rev().find_map(|(write, effect)| {

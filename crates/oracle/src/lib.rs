@@ -7,10 +7,15 @@
 //! a system: its `noise`, and the places that each write changes. [`judge()`] looks for the `nearest` reference of a
 //! [`History`], with a `guess` if there are many, and turns each `mismatch` with it into a [`Difference`].
 //!
-//! *Must never* decide by the name of a field, by the form of a value, or by the wording of a reply.
+//! Other work has fewer references. A [`Race`] has the serial orders of its two sides. A start, a retried write and the work of
+//! a client that follows no schedule can only be repeated whole, which yields a [`Baseline`].
+//!
+//! *Must never* decide by the name of a field, by the length of a value, or by the meaning of a word.
 
 #![forbid(unsafe_code)]
 
+mod baseline;
+mod difference;
 mod guess;
 mod judge;
 mod mismatch;
@@ -18,15 +23,21 @@ mod nearest;
 mod noise;
 mod observation;
 mod profile;
+pub mod race;
 mod schedule;
 #[cfg(test)]
 mod tests;
+mod value;
 
-pub use judge::{Difference, Harm, Judgement, Rigour, judge};
-pub use noise::{Row, VARYING};
+pub use baseline::{Baseline, Shortfall};
+pub use difference::{Difference, Harm};
+pub use judge::{Judgement, Rigour, judge};
+pub use noise::Row;
 pub use observation::{Answer, Observation, Place, Question, Round, Source};
 pub use profile::{Profile, Workload};
+pub use race::Race;
 pub use schedule::{Doubt, Extent, History, Look, Operation, Pass, Schedule};
+pub use value::VARYING;
 
 /// Makes the fault-free run of a schedule. Returns `None` if that run cannot follow it.
 pub type References<'a> = &'a dyn Fn(&Schedule) -> Option<std::sync::Arc<Observation>>;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::noise::{Count, Group, Row, View};
-use crate::observation::Source;
+use crate::observation::{Place, Source};
+use crate::value::number;
 
 /// Number of excess items among which a missing one looks for the most similar.
 const CANDIDATES: usize = 64;
@@ -27,21 +28,44 @@ impl Mismatch {
     pub(crate) fn numbers(&self) -> Option<Vec<(String, f64, f64)>> {
         let [lacks, adds] = self.fields();
         let pair = |((path, expected), (other, actual)): (&(String, String), &(String, String))| {
-            (path == other).then_some((path.clone(), expected.parse().ok()?, actual.parse().ok()?))
+            (path == other).then_some((path.clone(), number(expected)?, number(actual)?))
         };
-        (lacks.len() == adds.len()).then(|| lacks.iter().zip(&adds).map(pair).collect())?
+        (lacks.len() == adds.len() && !adds.is_empty()).then(|| lacks.iter().zip(&adds).map(pair).collect())?
     }
 
     /// Returns whether it only follows the gaps in serial numbers, as the field for the next ID does.
     fn follows_serials(&self, run: &View, reference: &View) -> bool {
         let follows = |(_, expected, actual): &(String, f64, f64)| {
-            reference.latest.iter().any(|(field, theirs)| {
-                let ahead = *expected as i128 - theirs;
-                (0..=1).contains(&ahead) && run.latest.get(field).is_some_and(|ours| *actual as i128 - ours == ahead)
-            })
+            reference.serials.iter().filter_map(|(field, theirs)| Some((field, theirs.last()?))).any(
+                |(field, theirs)| {
+                    let (ahead, ours) = (*expected as i128 - theirs, run.serials.get(field).and_then(BTreeSet::last));
+                    (0..=1).contains(&ahead) && ours.is_some_and(|ours| *actual as i128 - ours == ahead)
+                },
+            )
         };
         let is_whole = |(_, expected, actual): &(String, f64, f64)| expected.fract() == 0.0 && actual.fract() == 0.0;
         self.numbers().is_some_and(|numbers| numbers.iter().all(|pair| is_whole(pair) && follows(pair)))
+    }
+
+    /// Returns whether its rows may only refer to serial numbers that have other gaps in the two runs.
+    pub(crate) fn is_renumbered(&self, run: &View, reference: &View) -> bool {
+        let is_id = |(_, expected, actual): &(String, f64, f64)| {
+            let mut pairs =
+                reference.serials.iter().filter_map(|(field, theirs)| Some((run.serials.get(field)?, theirs)));
+            pairs.any(|(ours, theirs)| {
+                let has = |all: &BTreeSet<i128>, id: f64| id.fract() == 0.0 && all.contains(&(id as i128));
+                ours.len() == theirs.len() && ours != theirs && has(ours, *actual) && has(theirs, *expected)
+            })
+        };
+        self.numbers().is_some_and(|numbers| numbers.iter().all(is_id))
+    }
+
+    /// Returns whether its rows differ only by the descriptions of parents at `changed` places.
+    fn follows_parents(&self, run: &View, changed: &BTreeSet<Place>) -> bool {
+        let is_link = |(path, _): &(String, String)| {
+            run.links.get(&(self.group.0.clone(), path.clone())).is_some_and(|parent| changed.contains(parent))
+        };
+        self.expected.is_some() && self.actual.is_some() && self.fields().iter().flatten().all(is_link)
     }
 }
 
@@ -106,5 +130,11 @@ pub(crate) fn mismatches(run: &View, reference: &View, known: &[&View]) -> Vec<M
         all.extend(foreign.into_iter().chain(others).map(|row| mismatch(None, Some(row))));
     }
     all.retain(|mismatch| !mismatch.follows_serials(run, reference));
+    if !run.links.is_empty() {
+        let parents: BTreeSet<Place> = run.links.values().cloned().collect();
+        let own = all.iter().filter(|mismatch| !mismatch.follows_parents(run, &parents));
+        let changed: BTreeSet<Place> = own.map(|mismatch| mismatch.group.0.clone()).collect();
+        all.retain(|mismatch| !mismatch.follows_parents(run, &changed));
+    }
     all
 }

@@ -80,7 +80,7 @@ pub(crate) fn find(run: &View, history: &History, noise: &Noise, references: Ref
         return Some(Nearest { candidate, bounds: None, is_certain: true });
     }
     tried.extend((all != none).then(|| all.clone()));
-    let most = view_of(&all);
+    let most = if all == none { least.clone() } else { view_of(&all) };
     let known: Vec<&View> = least.iter().chain(&most).collect();
     let candidate = |extents: &[Extent], view: View| Candidate {
         mismatches: mismatches(run, &view, &known),

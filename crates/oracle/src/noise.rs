@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observation::{Observation, Place, Question, Source};
+use crate::observation::{Item, Observation, Place, Question, Source};
+use crate::value::{VARYING, are_equal_steps, is_blank, relative_day, steady_day};
 
-/// Stands for a value of which only the presence is compared.
-pub const VARYING: &str = "…";
 /// The characters between the segments of a name or a path.
 const SEPARATORS: [char; 4] = [' ', ':', '/', '.'];
 
@@ -16,7 +15,7 @@ pub type Row = Vec<(String, String)>;
 pub(crate) type Group = (Place, Option<Question>);
 
 /// The number of equal items.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Count {
     pub(crate) sure: usize,
     pub(crate) doubtful: usize,
@@ -28,8 +27,10 @@ pub(crate) struct View {
     pub(crate) groups: BTreeMap<Group, BTreeMap<Row, Count>>,
     pub(crate) answered: BTreeSet<Question>,
     pub(crate) unread: BTreeSet<u32>,
-    /// The highest number in each serial field.
-    pub(crate) latest: BTreeMap<Field, i128>,
+    /// The numbers in each serial field.
+    pub(crate) serials: BTreeMap<Field, BTreeSet<i128>>,
+    /// The fields in which the description of a row stands for its ID, each with the place of that row.
+    pub(crate) links: BTreeMap<Field, Place>,
 }
 
 pub(crate) type Field = (Place, String);
@@ -39,7 +40,9 @@ pub(crate) type Field = (Place, String);
 enum Variation {
     /// Its values depend on the order of the writes, and on the attempts that have failed.
     Serial,
-    /// Its values depend on chance or on the time.
+    /// Its values are times that move with the date of the run.
+    Time,
+    /// Its values depend on chance, or on the time in another way.
     Values,
     /// So does its presence.
     Presence,
@@ -54,14 +57,20 @@ pub(crate) struct Noise {
     /// The only keys that are compared, once they are known.
     pub(crate) keys: Option<BTreeSet<Place>>,
     fields: BTreeMap<Place, BTreeMap<String, Variation>>,
+    /// The foreign keys that are followed, each with the paths of the parent that writes change.
+    links: BTreeMap<Field, (Field, BTreeSet<String>)>,
 }
 
 /// The values of each field, each with the question that it answers.
 type Values<'a> = BTreeMap<Field, Vec<(Option<Question>, &'a str)>>;
 
-/// Returns whether a value says that there is none.
-pub(crate) fn is_blank(value: &str) -> bool {
-    ["", "null", "NULL"].contains(&value)
+/// Returns the number of occurrences of each value of a field.
+fn counted<'a>(values: Option<&Vec<(Option<Question>, &'a str)>>) -> BTreeMap<&'a str, usize> {
+    let mut counts = BTreeMap::new();
+    for (_, value) in values.into_iter().flatten() {
+        *counts.entry(*value).or_default() += 1;
+    }
+    counts
 }
 
 impl Noise {
@@ -81,17 +90,74 @@ impl Noise {
         let [ours, theirs] = runs.map(|run| self.sizes(run));
         let places = ours.keys().chain(theirs.keys()).filter(|place| ours.get(place) != theirs.get(place));
         self.ignored.extend(places.cloned());
+        self.learn_values(runs);
+    }
+
+    /// Learns from two runs whose numbers of items say nothing, because their work can differ.
+    pub(crate) fn learn_values(&mut self, runs: [&Observation; 2]) {
+        self.learn_up_to(Variation::Presence, runs);
+    }
+
+    /// Does the same only for the fields that both have equally often, and whose values look random.
+    pub(crate) fn learn_random_values(&mut self, runs: [&Observation; 2]) {
+        self.learn_up_to(Variation::Values, runs);
+    }
+
+    fn learn_up_to(&mut self, most: Variation, runs: [&Observation; 2]) {
         let [ours, theirs] = runs.map(|run| self.values(run));
         for field in ours.keys().chain(theirs.keys()).filter(|field| ours.get(field) != theirs.get(field)) {
             let [our_presence, their_presence] = [&ours, &theirs].map(|all| {
                 let values = all.get(field).into_iter().flatten();
                 (values.clone().count(), values.filter(|(_, value)| is_blank(value)).count())
             });
-            self.add(
-                field.clone(),
-                if our_presence == their_presence { Variation::Values } else { Variation::Presence },
-            );
+            let [our_days, their_days] = [(&ours, runs[0]), (&theirs, runs[1])].map(|(all, run)| {
+                let values = all.get(field).into_iter().flatten().filter(|(_, value)| !is_blank(value));
+                let mut days: Vec<i64> = values.map(|(_, value)| steady_day(value, run.date)).collect::<Option<_>>()?;
+                days.sort_unstable();
+                Some(days)
+            });
+            let variation = match (our_presence == their_presence, our_days.is_some() && our_days == their_days) {
+                (true, true) => Variation::Time,
+                (true, false) => Variation::Values,
+                (false, _) => Variation::Presence,
+            };
+            // Random values of two seeds do not recur in each other, unlike the states of work that has come less far.
+            let is_random = || {
+                let [own, other] = [&ours, &theirs].map(|all| counted(all.get(field)));
+                own.iter().all(|(value, count)| other.get(value).is_none_or(|theirs| theirs == count))
+            };
+            if most == Variation::Presence || variation == Variation::Time || variation == most && is_random() {
+                self.add(field.clone(), variation);
+            }
         }
+    }
+
+    /// Keeps the fields that two `changes` move by the same amount. They are counters, even if the amount is random.
+    pub(crate) fn keep_counters(&mut self, changes: [[&Observation; 2]; 2]) {
+        let [first, second] = changes.map(|states| states.map(|state| self.values(state)));
+        let step = |[before, after]: &[Values<'_>; 2], field: &Field| {
+            let sum = |all: &Values<'_>| {
+                all.get(field).into_iter().flatten().flat_map(|(_, value)| value.parse::<f64>()).sum::<f64>()
+            };
+            sum(after) - sum(before)
+        };
+        for (place, path) in first[1].keys().filter(|field| are_equal_steps(step(&first, field), step(&second, field)))
+        {
+            let own = self.fields.entry(place.clone()).or_default();
+            own.retain(|other, variation| other != path || *variation < Variation::Values);
+        }
+    }
+
+    /// Matches the generated IDs of foreign keys from now on. A parent is known by its fields that no write has `changed`.
+    /// A key is left out if two `runs` of one schedule choose other parents.
+    pub(crate) fn follow_links(&mut self, runs: [&Observation; 2], changed: impl Fn(&Place) -> BTreeSet<String>) {
+        let link = |(from, to): (&Field, &Field)| (from.clone(), (to.clone(), changed(&to.0)));
+        self.links = runs[0].links.iter().map(link).collect();
+        let [ours, theirs] = runs.map(|run| self.view(run));
+        self.links.retain(|(place, _), _| {
+            let group = (place.clone(), None);
+            ours.groups.get(&group) == theirs.groups.get(&group)
+        });
     }
 
     /// Learns the serial fields. Each of some `passes` has added a value that `others` with other data have added too.
@@ -103,13 +169,7 @@ impl Noise {
     ) {
         let [idle, ours, theirs] = [idle, run, others].map(|run| self.values(run));
         for field in ours.keys() {
-            let [idle, ours, theirs] = [&idle, &ours, &theirs].map(|all| {
-                let mut counts = BTreeMap::<&str, usize>::new();
-                for (_, value) in all.get(field).into_iter().flatten() {
-                    *counts.entry(value).or_default() += 1;
-                }
-                counts
-            });
+            let [idle, ours, theirs] = [&idle, &ours, &theirs].map(|all| counted(all.get(field)));
             let recurs =
                 |(value, count): &(&&str, &usize)| theirs.get(*value) == Some(count) && idle.get(*value) != Some(count);
             if ours.iter().filter(recurs).count() >= passes {
@@ -127,6 +187,14 @@ impl Noise {
     pub(crate) fn varying(&self, place: &Place) -> impl Iterator<Item = &str> {
         let all = self.fields.get(place).into_iter().flatten();
         all.filter(|(_, variation)| **variation > Variation::Serial).map(|(path, _)| &**path)
+    }
+
+    /// Returns whether a row only records a time, perhaps for one parent, as a heartbeat does.
+    pub(crate) fn is_mark_of_time(&self, place: &Place, row: &Row) -> bool {
+        let is_time = |path: &String| self.fields.get(place).and_then(|all| all.get(path)) == Some(&Variation::Time);
+        let ids: Vec<&String> = row.iter().filter(|(path, _)| !is_time(path)).map(|(_, value)| value).collect();
+        let (own, parents): (Vec<&String>, Vec<&String>) = ids.iter().partition(|id| **id == VARYING);
+        ids.len() < row.len() && own.len() <= 1 && parents.len() <= 1 && ids.iter().all(|id| id.starts_with(VARYING))
     }
 
     fn sizes(&self, run: &Observation) -> BTreeMap<Place, usize> {
@@ -152,25 +220,27 @@ impl Noise {
     }
 
     pub(crate) fn view(&self, run: &Observation) -> View {
-        let mut view = View { answered: run.answered.clone(), unread: run.unread.clone(), ..View::default() };
+        let links = self.links.iter().map(|(from, ((parent, _), _))| (from.clone(), parent.clone())).collect();
+        let mut view = View { answered: run.answered.clone(), unread: run.unread.clone(), links, ..View::default() };
+        let parents = self.parents(run);
         for (item, place) in run.items.iter().map(|item| (item, self.place(&item.place))) {
-            let (variations, serials, mut row) = (self.fields.get(&place), run.serials.get(&item.place), Row::new());
-            for (path, value) in item.fields.iter().map(|(path, value)| (self.path(&place, path), value)) {
-                let is_serial = serials.is_some_and(|paths| paths.contains(&path));
-                let variation =
-                    if is_serial { Some(&Variation::Serial) } else { variations.and_then(|all| all.get(&path)) };
+            let mut row = Row::new();
+            for (path, value, variation) in self.fields_of(run, item, &place) {
                 if let (Some(Variation::Serial), Ok(number)) = (variation, value.parse()) {
-                    let latest = view.latest.entry((place.clone(), path.clone())).or_insert(number);
-                    *latest = number.max(*latest);
+                    view.serials.entry((place.clone(), path.clone())).or_default().insert(number);
                 }
-                match variation {
-                    Some(Variation::Presence) => {}
-                    Some(_) if !is_blank(value) => row.push((path, VARYING.into())),
-                    _ => row.push((path, value.clone())),
-                }
+                let shown = match variation {
+                    Some(Variation::Presence) => continue,
+                    Some(Variation::Time) if !is_blank(value) => relative_day(value, run.date),
+                    Some(_) if !is_blank(value) => {
+                        let parent = parents.get(&(&place, &*path, value));
+                        parent.map_or_else(|| VARYING.into(), String::clone)
+                    }
+                    _ => value.into(),
+                };
+                row.push((path, shown));
             }
-            let is_cached =
-                matches!(place.source, Source::Key(_)) && self.keys.as_ref().is_some_and(|keys| !keys.contains(&place));
+            let is_cached = place.source.is_key() && self.keys.as_ref().is_some_and(|keys| !keys.contains(&place));
             if !is_cached && !self.ignored.contains(&place) {
                 row.sort_unstable();
                 let count = view.groups.entry((place, item.question)).or_default().entry(row).or_default();
@@ -180,10 +250,41 @@ impl Noise {
         view
     }
 
-    /// Returns a place without the values in its name. Tables and calls have none.
+    /// Returns the path, the value and the variation of each field of an item at this `place`.
+    fn fields_of<'a>(
+        &self,
+        run: &Observation,
+        item: &'a Item,
+        place: &Place,
+    ) -> impl Iterator<Item = (String, &'a str, Option<Variation>)> {
+        let (variations, serials) = (self.fields.get(place), run.serials.get(&item.place));
+        item.fields.iter().map(move |(path, value)| {
+            let path = self.path(place, path);
+            let is_serial = serials.is_some_and(|paths| paths.contains(&path));
+            let variation = is_serial.then_some(&Variation::Serial).or_else(|| variations?.get(&path));
+            (path, &**value, variation.copied())
+        })
+    }
+
+    /// Describes the row to which each value of each followed foreign key refers.
+    fn parents<'a>(&'a self, run: &'a Observation) -> BTreeMap<(&'a Place, &'a str, &'a str), String> {
+        let mut all = BTreeMap::new();
+        for ((child, column), ((parent, key), changed)) in &self.links {
+            for item in run.items.iter().filter(|item| item.place == *parent) {
+                let Some((_, id)) = item.fields.iter().find(|(path, _)| path == key) else { continue };
+                let fields = self.fields_of(run, item, parent);
+                let lasting = fields.filter(|(path, _, variation)| variation.is_none() && !changed.contains(path));
+                let values: Vec<&str> = lasting.map(|(_, value, _)| value).collect();
+                all.insert((child, &**column, &**id), format!("{VARYING}({})", values.join(", ")));
+            }
+        }
+        all
+    }
+
+    /// Returns a place without the values in its name. Only keys and lists have any.
     fn place(&self, place: &Place) -> Place {
         match place.source {
-            Source::Table(_) | Source::Call => place.clone(),
+            Source::Schema | Source::Table(_) | Source::Call => place.clone(),
             source => Place { source, name: self.shape(&place.name) },
         }
     }

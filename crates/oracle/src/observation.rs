@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::Operation;
+use crate::noise::Field;
 
 /// The field of a reply that has its [`Answer`]. No other path is empty.
 pub(crate) const STATUS: &str = "";
 /// The field of an item that has the whole name of its key.
-const KEY: &str = "key";
+pub(crate) const KEY: &str = "key";
 /// The characters between the words of a text. Times, addresses and random tokens stay whole.
 const SEPARATORS: &str = "\"'<>,;()[]{}&";
 
@@ -19,6 +20,8 @@ const SEPARATORS: &str = "\"'<>,;()[]{}&";
 pub enum Source {
     /// The replies to a step.
     Reply(Operation),
+    /// A column, an index or another object of a schema.
+    Schema,
     /// A table of the server with this number.
     Table(u32),
     /// A list or a stream of a server that may be a cache.
@@ -30,11 +33,20 @@ pub enum Source {
 }
 
 impl Source {
-    pub(crate) const fn server(self) -> Option<u32> {
+    /// Returns the number of the server that stores it.
+    pub const fn server(self) -> Option<u32> {
         match self {
             Self::Table(server) | Self::Queue(server) | Self::Key(server) => Some(server),
-            Self::Reply(_) | Self::Call => None,
+            Self::Reply(_) | Self::Schema | Self::Call => None,
         }
+    }
+
+    pub(crate) const fn is_table(self) -> bool {
+        matches!(self, Self::Table(_))
+    }
+
+    pub(crate) const fn is_key(self) -> bool {
+        matches!(self, Self::Key(_))
     }
 
     pub(crate) const fn is_reply(self) -> bool {
@@ -116,9 +128,23 @@ pub struct Observation {
     pub(crate) unread: BTreeSet<u32>,
     /// The columns that their server counts up, and those that refer to them.
     pub(crate) serials: BTreeMap<Place, BTreeSet<String>>,
+    /// Each column that refers to another one, with that one.
+    pub(crate) links: BTreeMap<Field, Field>,
+    /// The Unix time at which its run has begun.
+    pub(crate) date: i64,
 }
 
 impl Observation {
+    /// Creates the empty observation of a run that has begun at this Unix time, in seconds.
+    pub fn new(date: i64) -> Self {
+        Self { date, ..Self::default() }
+    }
+
+    /// Returns whether the run has shown nothing.
+    pub const fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
     /// Adds the reply to a question. Each element of a list in JSON is an item of its own.
     pub fn add_reply(&mut self, question: Question, answer: Answer, body: &str) {
         self.answered.insert(question);
@@ -142,6 +168,20 @@ impl Observation {
         }
         self.serials.entry(place.clone()).or_default().extend(serials.iter().map(|column| split_column(column).0));
         self.items.push(Item { place, question: None, fields, is_doubtful: false });
+    }
+
+    /// Adds the description of an object of a schema.
+    pub fn add_object(&mut self, description: &str) {
+        let place = Place { source: Source::Schema, name: description.into() };
+        self.items.push(Item { place, question: None, fields: vec![], is_doubtful: false });
+    }
+
+    /// Notes that a column of a server refers to another one. Each is given with its table.
+    pub fn add_foreign_key(&mut self, server: u32, columns: &[(String, String); 2]) {
+        let [from, to] = columns.each_ref().map(|(table, column)| {
+            (Place { source: Source::Table(server), name: table.clone() }, format!(".{column}"))
+        });
+        self.links.insert(from, to);
     }
 
     /// Notes that the data of a server could not be read.
@@ -171,13 +211,13 @@ fn split_column(column: &str) -> (String, &str) {
     named.map_or((".".into(), column), |(name, text)| (format!(".{name}"), text))
 }
 
-fn document(text: &str) -> Option<Value> {
+pub(crate) fn document(text: &str) -> Option<Value> {
     text.trim_start().starts_with(['{', '[']).then(|| serde_json::from_str(text).ok()).flatten()
 }
 
 /// Returns the fields of a body, and those of the elements of its lists. In a text, the path of a word is the word before it
 /// and the word itself, from which the noise later removes the values.
-fn parts_of(body: &str) -> (Fields, Vec<(String, Fields)>) {
+pub(crate) fn parts_of(body: &str) -> (Fields, Vec<(String, Fields)>) {
     let (mut fields, mut elements) = (vec![], Some(vec![]));
     if let Some(value) = document(body) {
         flatten("", value, &mut fields, &mut elements);

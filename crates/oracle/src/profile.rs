@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use crate::mismatch::{Mismatch, mismatches};
 use crate::noise::{Noise, View};
-use crate::observation::{Place, Source};
+use crate::observation::{Observation, Place, Source};
+use crate::value::number;
 use crate::{Look, Operation, Pass, References, Schedule};
 
 /// Number of passes from which a recurring value is no coincidence.
@@ -50,9 +51,8 @@ impl Effect {
         self.adds |= change.actual.is_none();
         self.removes |= change.expected.is_none();
         if change.actual.is_some() && change.expected.is_some() {
-            let new: BTreeMap<&String, f64> =
-                new.iter().filter_map(|(path, new)| Some((path, new.parse().ok()?))).collect();
-            let growth = |(path, old): &(String, String)| Some((path.clone(), *new.get(path)? > old.parse().ok()?));
+            let new: BTreeMap<&String, f64> = new.iter().filter_map(|(path, new)| Some((path, number(new)?))).collect();
+            let growth = |(path, old): &(String, String)| Some((path.clone(), *new.get(path)? > number(old)?));
             self.counters.extend(old.iter().filter_map(growth));
             self.overwrites.extend(old);
         }
@@ -133,14 +133,23 @@ impl Profile {
         }
         let mut profile = Self { noise, effects };
         profile.ignore_caches(&usual);
+        profile.follow_links([&usual, &varied]);
         Some(profile)
+    }
+
+    pub(crate) fn follow_links(&mut self, runs: [&Observation; 2]) {
+        let Self { noise, effects } = self;
+        noise.follow_links(runs, |place| {
+            let changes = effects.values().filter_map(|places| places.get(place));
+            changes.flat_map(|effect| &effect.overwrites).map(|(path, _)| path.clone()).collect()
+        });
     }
 
     /// Leaves out the keys that may be a cache, whose loss does no harm. A key is data if nothing else shows its write, and
     /// if the system has no tables.
-    fn ignore_caches(&mut self, usual: &crate::Observation) {
-        let is_key = |place: &Place| matches!(place.source, Source::Key(_));
-        let has_tables = usual.items.iter().any(|item| matches!(item.place.source, Source::Table(_)));
+    pub(crate) fn ignore_caches(&mut self, usual: &Observation) {
+        let is_key = |place: &Place| place.source.is_key();
+        let has_tables = usual.items.iter().any(|item| item.place.source.is_table());
         let only_keys = self.effects.values().filter(|places| !has_tables && places.keys().all(is_key));
         let data: BTreeSet<Place> = only_keys.flat_map(BTreeMap::keys).cloned().collect();
         for places in self.effects.values_mut() {
@@ -171,7 +180,7 @@ impl Profile {
 }
 
 /// Returns the changes from one run to another with one more write. A write also shows in a read that it makes possible.
-fn effects_between(before: &View, after: &View) -> BTreeMap<Place, Effect> {
+pub(crate) fn effects_between(before: &View, after: &View) -> BTreeMap<Place, Effect> {
     let is_new = |(_, question): &&(Place, Option<_>)| question.is_some_and(|asked| !before.answered.contains(&asked));
     let replies = after.groups.iter().filter(|(group, _)| is_new(group)).flat_map(|(group, rows)| {
         rows.keys().map(|row| Mismatch { group: group.clone(), expected: Some(row.clone()), actual: None })

@@ -1,0 +1,52 @@
+//! [`Difference`]: a harm that a comparison has found.
+
+use crate::Operation;
+use crate::mismatch::Mismatch;
+use crate::noise::{Row, View};
+use crate::observation::{Place, Question};
+
+/// The ways in which a run can differ from its references, the gravest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// An acknowledged write lacks an effect.
+    Lost,
+    /// It has another effect than usual.
+    Wrong,
+    /// A failed write has a part of its effects.
+    Partial,
+    /// A write has an effect too often.
+    Duplicated,
+}
+
+/// One harm at one place.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// Its kind.
+    pub harm: Harm,
+    /// Whether it fails the run. Otherwise the system may have taken another path on purpose, such as a fallback.
+    pub is_reliable: bool,
+    /// The write whose effect differs; `None` if no write changes the place.
+    pub operation: Option<Operation>,
+    /// The place, without the values in its name.
+    pub place: Place,
+    /// The request whose reply differs.
+    pub question: Option<Question>,
+    /// The fields that only the reference has; `None` if it lacks the item.
+    pub expected: Option<Row>,
+    /// The fields that only the run has; `None` if it lacks the item.
+    pub actual: Option<Row>,
+    /// The number of items that differ in this way. The fields are those of the first.
+    pub count: usize,
+    /// The number of all items at its place, in the run and in the reference.
+    pub sizes: [usize; 2],
+}
+
+impl Difference {
+    /// Describes a mismatch between the `views` of a run and of its reference.
+    pub(crate) fn of(mismatch: &Mismatch, views: [&View; 2], harm: Harm, is_reliable: bool) -> Self {
+        let ((place, question), [lacks, adds]) = (mismatch.group.clone(), mismatch.fields());
+        let (expected, actual) = (mismatch.expected.as_ref().map(|_| lacks), mismatch.actual.as_ref().map(|_| adds));
+        let sizes = views.map(|view| view.size(&mismatch.group));
+        Self { harm, is_reliable, operation: None, place, question, expected, actual, count: 1, sizes }
+    }
+}
