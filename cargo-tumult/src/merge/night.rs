@@ -17,7 +17,7 @@ use crate::output::say;
 use crate::record::Record;
 use crate::text::one_line;
 
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// Number of nights for which a failure stays known without a run of its seeds. Its test may have been deleted.
 const NIGHTS_UNCHECKED_MAX: u32 = 30;
@@ -57,8 +57,8 @@ impl Night {
     fn parse(text: &str) -> Result<Self, String> {
         let night: Self = serde_json::from_str(text.trim_start_matches('\u{feff}'))
             .map_err(|e| format!("{e}; expected the `merged.json` of `{} merge`", command_name()))?;
-        if night.version != VERSION {
-            return Err(format!("it has version {}, but this command reads version {VERSION}", night.version));
+        if !(1..=VERSION).contains(&night.version) {
+            return Err(format!("it has version {}, but this command reads versions 1 to {VERSION}", night.version));
         }
         Ok(night)
     }
@@ -67,13 +67,18 @@ impl Night {
         serde_json::to_string_pretty(self).expect("it has only text keys") + "\n"
     }
 
-    /// Renames the failures of plain tests that were `found` again under the new ID of their check.
+    /// Renames the failures that were `found` again under the new ID of their check. In version 1, findings had other IDs too.
     fn with_current_ids(mut self, found: &BTreeMap<String, Failure>) -> Self {
         let renamed = |signature: &str| {
-            let (test, id) = signature.rsplit_once(": ")?;
-            Some(format!("{test}: {}", former_names::current_id(id)?)).filter(|current| found.contains_key(current))
+            let (test, failure) = signature.split_once(": ")?;
+            if let Some((symptom, _)) = failure.rsplit_once(" (finding ").filter(|_| self.version == 1) {
+                let start = format!("{test}: {} (finding ", former_names::current_wording(symptom));
+                return found.keys().find(|current| current.starts_with(&start)).cloned();
+            }
+            Some(format!("{test}: {}", former_names::current_id(failure)?))
+                .filter(|current| found.contains_key(current))
         };
-        for past in &mut self.failures {
+        for past in self.failures.iter_mut().filter(|past| !found.contains_key(&past.signature)) {
             if let Some(current) = renamed(&past.signature) {
                 past.signature = current;
             }

@@ -52,6 +52,24 @@ fn finding_is_kept_fixed_and_confirmed() {
     assert!(!project.has("fm_002_late.toml") && !project.has("tumult-regressions/experiment__fm_002__repro.txt"));
 }
 
+#[test]
+fn accepted_finding_hides_neither_another_machine_nor_a_much_larger_loss() {
+    let project = Project::new();
+    project.edit("notes.toml", r#"baseline = "1s""#, r#"baseline = "4s""#);
+    project.edit("notes.py", "posix.open(path,", "posix.open(b'draft', posix.O_TRUNC |");
+    project.edit("notes.py", "posix.close(file)", "posix.close(file); posix.sync(); posix.rename(b'draft', path)");
+    let found = project.run(SEARCH, 1, &["1 new failure mode"]);
+    project.run(line(&found, " ACCEPT"), 0, &[]);
+    project.run(SEARCH, 0, &["1 known"]);
+
+    let file = project.read("notes.toml");
+    project.write("notes.toml", &file.replace("web", "api"));
+    project.run(SEARCH, 1, &["1 new failure mode"]);
+    project.write("notes.toml", &file);
+    project.edit("notes.py", " posix.sync();", "");
+    project.run(SEARCH, 1, &["only for a much smaller loss"]);
+}
+
 /// After every second note, rewrites the one before it.
 const COMPACTION: &str = r#"EVERY, paths = 2, []
 

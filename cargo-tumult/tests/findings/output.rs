@@ -77,7 +77,7 @@ fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
 fn list_says_how_much_of_a_story_it_leaves_out() {
     let text = |len: u32| {
         let story = (1..=len).map(|n| format!("step {n}")).collect();
-        Finding { story, ..finding("LOST", "requests", "kill", "kill") }.to_string()
+        Finding { story, ..finding("LOST_EFFECT", "requests", "kill", "kill") }.to_string()
     };
     assert!(text(12).contains("step 12\n REPLAY"));
     assert!(text(13).contains("step 11\n         … and 2 more lines on the page\n REPLAY"));
@@ -92,10 +92,8 @@ fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
     for (check, part, stop, fault, expected) in [
         ("LOST_EFFECT", "requests", "power-loss", "power-loss", Some("FM_101")),
         ("LOST", "crash-points", "power-loss", "power-cycle", Some("FM_101")),
-        ("LOST", "requests", "power-loss", "power-loss", None),
-        ("LOST", "requests", "kill", "kill", None),
+        ("LOST_EFFECT", "requests", "kill", "kill", None),
         ("NO_RESTART", "crash-points", "kill", "power-cycle", Some("FM_002")),
-        ("NO_RESTART", "operations", "kill", "kill", None),
         ("DUPLICATED", "requests", "kill", "kill", Some("FM_001")),
         ("DUPLICATED", "requests", "none", "pause", Some("FM_011")),
         ("NO_RECOVERY", "operations", "none", "surge", Some("FM_009")),

@@ -156,7 +156,7 @@ fn mistake_in_the_known_findings_is_named_with_its_fix() {
     let with =
         |keys: &str| format!(r#"{{ "version": 1, "findings": [{{ "symptom": "a", "stop": "none", {keys} }}] }}"#);
     for (text, fix) in [
-        (r#"{ "version": 2 }"#.to_owned(), "update tumult"),
+        (r#"{ "version": 3 }"#.to_owned(), "update tumult"),
         ("<<<<<<< HEAD".to_owned(), "unresolved merge conflict"),
         ("findings".to_owned(), "line 1 column 2; correct the file"),
         (with(r#""reason": "b""#), "unknown field `reason`"),

@@ -59,7 +59,7 @@ fn night_of_the_released_version_is_compared() {
 fn damaged_last_night_causes_a_warning_and_is_replaced() {
     let folder = Folder::new("damaged");
     folder.summary("1", &[]);
-    let later = RELEASED.replace("\"version\": 1", "\"version\": 2");
+    let later = RELEASED.replace("\"version\": 1", "\"version\": 3");
     for damaged in [&RELEASED.as_bytes()[..40], b"", b"\xff\xfe", later.as_bytes()] {
         folder.write("out/merged.json", damaged);
         folder.write("out/junit.xml", "");

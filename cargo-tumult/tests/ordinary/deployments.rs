@@ -51,7 +51,7 @@ fn program_gets_the_same_deployment() {
     };
     exec("incr stock").has(0, &["1 passed"]);
     exec("decr stock").has(1, &["STOCK"]);
-    exec("-e nonsense").has(1, &["TEST the test must pass"]);
+    exec("-e nonsense").has(1, &["the test must pass"]);
 }
 
 #[test]

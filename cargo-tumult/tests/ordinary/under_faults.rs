@@ -17,10 +17,10 @@ fn failures_are_listed_with_replays_and_count_on_request() {
     let (own, passed_on) = listed.text.split_once("seem to pass on the injected error:\n").expect(&listed.text);
     assert!(own.contains("wrong sum") && passed_on.contains("--must-pass"), "{}", listed.text);
     let replay = own.lines().find(|line| line.contains("tumult replay ")).expect(own);
-    user.run(replay).has(1, &["TEST the test must pass: wrong sum"]);
+    user.run(replay).has(1, &["the test must pass: wrong sum"]);
 
     let found = search(&user, "--server redis --must-pass", script);
-    found.has(1, &["1 fragile", "WHAT TEST the test must pass: wrong sum"]);
+    found.has(1, &["1 fragile", "WHAT the test must pass: wrong sum"]);
     user.run(found.line("REPLAY ")).has(1, &["wrong sum"]);
     search(&user, "--server redis --must-pass", "until $CLI set n 1; do :; done").has(0, &["1 passed"]);
 }

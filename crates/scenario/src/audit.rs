@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::data::Dumps;
+use crate::defect::Defect;
 use crate::fault::FaultKind;
 use crate::timing::Sample;
 use tumult_base::{Time, VecMap, VecSet};
@@ -96,14 +97,14 @@ pub struct Observations {
     pub down: VecMap<u32, String>,
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
-    /// The state of the system after these flows, unless other clients have changed it too.
+    /// The state of the system after its workload, unless clients with and without flows have changed it.
     pub last_state: Option<LastState>,
     /// The time from which the run has waited for its background work before that state.
     pub settled_from: Option<Time>,
     /// The samples for which the search has asked.
     pub samples: Vec<Sample>,
-    /// All failures that the search has found in the run, the gravest first.
-    pub findings: Vec<Failure>,
+    /// All failures that the built-in checks have found in the run. Its own failure comes first, if it is one of them.
+    pub findings: Vec<(Failure, Defect)>,
 }
 
 /// The state of a system after its workload and its background work, and before the last questions of its clients.
@@ -141,6 +142,8 @@ pub struct Step {
     pub is_read: bool,
     /// Whether it names the data of its own pass, unlike a request for a list.
     pub is_specific: bool,
+    /// The status that it expects, if it names one. A request beyond a limit succeeds by being refused.
+    pub status: Option<u16>,
     /// Whether it has been a write with a redirect.
     pub redirects: bool,
 }

@@ -10,6 +10,7 @@ use crate::process::{ProcessFunction as _, program};
 use crate::sim::{Process, Sim};
 use tumult_base::{ProcessId, VecMap};
 use tumult_kernel::disk::Disk;
+use tumult_oracle::{Observation, Source};
 use tumult_runtime::runtime::{Factory, Run};
 
 /// The committed contents of a server.
@@ -24,6 +25,9 @@ pub struct Data {
     pub foreign_keys: Vec<[(String, String); 2]>,
     /// A table or key that was too large to read.
     pub omitted: Option<String>,
+    /// The files that hold the data, if it was read from a disk. Its tables and the lines of its schema then begin with
+    /// their file and a colon.
+    pub files: Vec<String>,
     /// The keys that the server will remove by itself.
     pub expiring: Vec<String>,
     /// Whether the server may be a cache, in which a missing key does no harm.
@@ -86,6 +90,28 @@ impl Row {
 impl FromIterator<Row> for Data {
     fn from_iter<I: IntoIterator<Item = Row>>(rows: I) -> Self {
         Self { rows: rows.into_iter().collect(), ..Self::default() }
+    }
+}
+
+/// The parts of [`Data`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait DataInternals {
+    /// Adds the schema and the rows to an observation, as those of the `server` with this number.
+    fn add_to(&self, observation: &mut Observation, server: u32);
+}
+
+impl DataInternals for Data {
+    fn add_to(&self, observation: &mut Observation, server: u32) {
+        self.schema.iter().for_each(|object| observation.add_object(object));
+        self.foreign_keys.iter().for_each(|columns| observation.add_foreign_key(server, columns));
+        for row in &self.rows {
+            let source = match (self.may_be_cache, row.is_item) {
+                (false, _) => Source::Table(server),
+                (true, true) => Source::Queue(server),
+                (true, false) => Source::Key(server),
+            };
+            observation.add_row(source, &row.collection, &row.values, &[&row.serials[..], &row.references].concat());
+        }
     }
 }
 

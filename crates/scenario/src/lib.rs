@@ -4,6 +4,7 @@
 
 pub mod audit;
 pub mod data;
+pub mod defect;
 pub mod experiments;
 pub mod fault;
 #[cfg(feature = "check")]

@@ -8,7 +8,7 @@ use tumult_servers::Postgres;
 use tumult_sim::{Experiment, failure_mode, process};
 
 /// Two requests both find no refund, so the customer gets the money twice.
-#[failure_mode(id = "FM_002", symptom = "DOUBLE_SUCCESS", search = "races")]
+#[failure_mode(id = "FM_002", symptom = "DUPLICATED", search = "races")]
 fn double_refund(x: &mut Experiment<'_>) {
     let db = Postgres::new("db").migrations("migrations").declare(x);
     let service = process::command(env!("CARGO_BIN_EXE_billing")).env("DATABASE_URL", db.url());

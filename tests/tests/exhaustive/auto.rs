@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use tumult_sim::data::Row;
 use tumult_sim::fault::{Budget, FaultKind, Profile, load_factor};
 use tumult_sim::net::{TcpConfig, TcpListener, TcpStream};
 use tumult_sim::search::{Found, Search};
@@ -31,7 +32,8 @@ enum Shop {
 }
 
 async fn post(machine: &str, path: &str) -> bool {
-    let (address, request) = (format!("{machine}:1"), format!("POST {path} HTTP/1.1\r\n\r\n"));
+    let (address, request) =
+        (format!("{machine}:1"), format!("POST {path} HTTP/1.1\r\nIdempotency-Key: {path}\r\n\r\n"));
     matches!(timeout(SECOND, ask(&address, &request)).await, Ok(Ok(reply)) if reply.contains(" 200 "))
 }
 
@@ -127,6 +129,45 @@ fn call_that_never_arrives_is_lost() {
     assert_finds(&found, &["LOST_EFFECT", "IF      the connection breaks before"]);
 }
 
+/// The shop adds each order to a table, and may ignore an error.
+fn with_table(sim: &mut Sim, reports_errors: bool) {
+    sim.tcp(TcpConfig::default().split(0.0));
+    let rows = sim.observe("orders", Vec::<String>::new());
+    let (written, read) = (rows.clone(), rows);
+    let store = sim.process("store", move || {
+        let rows = written.clone();
+        serve(async move |order| {
+            rows.update(|rows| rows.push(order));
+            "ok".into()
+        })
+    });
+    sim.data_of(store, move |_| {
+        Ok(read.get().into_iter().map(|order| Row::new("orders", [format!("name={order}")])).collect())
+    });
+    sim.process("web", move || {
+        serve(async move |request| {
+            let stored = timeout(SECOND / 2, ask("store:1", request.split(' ').nth(1).unwrap_or_default())).await;
+            reply(!reports_errors || stored.is_ok_and(|answer| answer.is_ok_and(|text| text == "ok")))
+        })
+    });
+    sim.client("user", async {
+        for number in 1..=4 {
+            post("web", &format!("/orders/{number}")).await;
+            sleep(SECOND).await;
+        }
+    });
+    sim.run();
+}
+
+#[test]
+fn rows_of_a_store_are_compared_whatever_its_protocol() {
+    let search = |reports_errors| {
+        Search::new("table").seeds(2).auto().fail_fast().run(move |sim: &mut Sim| with_table(sim, reports_errors))
+    };
+    assert_finds(&search(false), &["LOST_EFFECT", "`orders` lacks (name=/orders/"]);
+    assert_eq!(search(true).report(), None);
+}
+
 #[test]
 fn flow_must_work_again() {
     assert_finds(&search(Shop::Wedged, |_| ()), &["NO_RECOVERY `POST /orders/*` keeps failing"]);
@@ -134,7 +175,7 @@ fn flow_must_work_again() {
 
 #[test]
 fn machine_must_start_again() {
-    assert_finds(&search(Shop::Locked, |_| ()), &["NO_RESTART web stays down"]);
+    assert_finds(&search(Shop::Locked, |_| ()), &["NO_RECOVERY web stays down"]);
 }
 
 #[test]

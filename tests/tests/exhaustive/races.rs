@@ -31,7 +31,7 @@ pub(crate) async fn serve(handle: impl AsyncFn(String) -> String + 'static) {
     while let Ok((mut stream, _)) = listener.accept().await {
         let handle = Rc::clone(&handle);
         task::spawn(async move {
-            let mut request = [0; 64];
+            let mut request = [0; 128];
             let len = stream.read(&mut request).await?;
             stream.write_all(handle(String::from_utf8_lossy(&request[..len]).into()).await.as_bytes()).await
         });
@@ -93,7 +93,7 @@ fn search(variant: Variant, methods: &'static [&str], check: fn([u32; 2])) -> Fo
 fn later_read_shows_a_lost_update() {
     let found = search(Variant::Racy, &["POST", "GET"], drop);
     let report = found.report().unwrap();
-    for part in ["LOST_UPDATE", "`GET /count` is `1` instead of `2`", "on request \"set\" by web #1 race web with copy"]
+    for part in ["LOST_EFFECT", "`GET /count` is `1` instead of `2`", "on request \"set\" by web #1 race web with copy"]
     {
         assert!(report.contains(part), "{part}\n{report}");
     }
@@ -137,7 +137,7 @@ fn race_without_its_rival_or_without_a_search_changes_nothing() {
 }
 
 /// Two increments read the same value.
-#[tumult_sim::failure_mode(id = "FM_950", symptom = "LOST_UPDATE", search = "races")]
+#[tumult_sim::failure_mode(id = "FM_950", symptom = "LOST_EFFECT", search = "races")]
 fn lost_increment(x: &mut tumult_sim::Experiment<'_>) {
     let variant = if x.guarded() { Variant::Atomic } else { Variant::Racy };
     let ([counter, _], store) = (declare(x, variant, &["POST"]), x.process_named("store"));

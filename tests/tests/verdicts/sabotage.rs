@@ -36,7 +36,7 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("deadlock", HEALTHY, Fails, "worker has not finished"),
     ("down", &[EXPERIMENT, REPRO, PREVENT], Fails, "(before the faults) it is up"),
     ("outage", &[EXPERIMENT, PREVENT], Fails, "(during the faults) it is up"),
-    ("lost data", &[FILE, MERGE], Fails, "DATA"),
+    ("lost data", &[FILE, MERGE], Fails, "LOST_EFFECT"),
     ("lost data", &[CRASH], Fails, "the check exits with 1"),
     ("crash in shutdown", &[FILE], Fails, "db ended by SIGSEGV"),
     ("slow recovery", &[EXPERIMENT, PREVENT], Warns("slow-recoveries"), "`up` did not recover within 1 s"),

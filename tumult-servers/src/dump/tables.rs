@@ -69,7 +69,9 @@ impl Tables {
         }
         for (name, origin, mut rows) in self.tables {
             if origins[&name].len() > 1 {
-                rows.iter_mut().for_each(|row| row.values.push(format!("in-table={origin}")));
+                for row in &mut rows {
+                    row.values.push(format!("in-table={origin}"));
+                }
             }
             data.rows.append(&mut rows);
         }

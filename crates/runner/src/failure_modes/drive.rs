@@ -3,6 +3,7 @@
 use std::io::Write as _;
 
 use super::{FailureMode, ModeOptions, harness, rules};
+use crate::search::former_names::removed_id_in;
 use crate::search::{Check, Claim, Found, Mode, Name, Owner, PassedRun, Session, Status, Subject, Symptoms, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
@@ -58,8 +59,10 @@ fn run_test_of(mode: &'static FailureMode, options: ModeOptions, kind: TestKind,
     let about = Mode { id: mode.id, title: mode.title, state: options.state(), symptoms };
     let session = Session::begin(subject, &mode.decl, kind, Some(about), None);
     super::registry::check().or_panic();
-    if let Some(missing) = super::unwritten::missing(mode) {
-        panic!("{missing}");
+    // A file is stored data, so its reader has added the current IDs.
+    let removed = options.symptoms.iter().filter(|_| standalone.is_none()).find_map(|text| removed_id_in(text));
+    if let Some(mistake) = super::unwritten::missing(mode).or(removed) {
+        panic!("{mistake}");
     }
     let test = ModeTest { standalone, mode, options, symptoms, session };
     match kind {

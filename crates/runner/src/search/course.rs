@@ -1,6 +1,6 @@
 //! Describes the course of a failing run from its recording, without further runs.
 
-use super::exhaust::{HALF_STARTED, describe_disturbances};
+use super::exhaust::describe_disturbances;
 use crate::report::{Details, How, RunView, Traffic};
 use tumult_base::VariedChoices as _;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
@@ -43,8 +43,7 @@ pub(super) fn describe_causes(
     }
     // No single event leads to a difference from another run.
     let is_of_comparison = !best.listing.races.explanation.is_empty()
-        || failure.invariant() == Some(HALF_STARTED.0)
-        || !best.listing.observations.findings.is_empty();
+        || best.listing.observations.findings.iter().any(|(found, _)| found.process.is_none());
     let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();

@@ -205,7 +205,7 @@ impl Search {
         (runner.strategy, runner.symptoms) = (self.strategy, self.symptoms);
         #[cfg(feature = "command")]
         if let Some(test) = super::exhaust::PLAIN_TEST.get() {
-            runner.comparison = Some(super::exhaust::Comparison::new(test).into());
+            runner.judge = Some(super::exhaust::Judge::of_test(test).into());
             runner.config.search.must_pass |= test.must_pass;
         }
         runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);

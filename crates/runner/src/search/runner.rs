@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::debug;
-use super::exhaust::{Auditor, Comparison, Races, Restarts, Timings};
+use super::exhaust::Judge;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -26,6 +26,7 @@ use crate::protocols;
 use tumult_base::{OrderBy, Seed};
 use tumult_interpose::ReusableThread;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
+use tumult_scenario::defect::Defect;
 use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
 /// Maximum number of threads that make runs, whatever the user asks for.
@@ -52,18 +53,10 @@ pub(crate) struct Runner<'a> {
     pub(super) passes_over_unsupported: bool,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
-    /// The symptom that is the failure of a run with several findings.
-    pub(super) wanted: Option<String>,
-    /// Judges the disturbed runs of an ordinary test.
-    pub(super) comparison: Option<Arc<Comparison>>,
-    /// Stages and judges the runs that have a race.
-    pub(super) races: Option<Arc<Races>>,
-    /// Judges the runs that have an interrupted start.
-    pub(super) restarts: Arc<Restarts>,
-    /// Judges the runs that ask for an audit.
-    pub(super) auditor: Option<Arc<Auditor>>,
-    /// Tells these runs when to look at their data.
-    pub(super) timings: Arc<Timings>,
+    /// The defect that is the failure of a run with several findings.
+    pub(super) wanted: Option<Defect>,
+    /// Compares each disturbed run with its references, which have none.
+    pub(super) judge: Option<Arc<Judge>>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -89,11 +82,7 @@ impl<'a> Runner<'a> {
             passes_over_unsupported: false,
             symptoms: None,
             wanted: None,
-            comparison: None,
-            races: Some(Arc::default()),
-            restarts: Arc::default(),
-            auditor: Some(Arc::default()),
-            timings: Arc::default(),
+            judge: Some(Arc::default()),
             isolator,
         }
     }
@@ -115,11 +104,7 @@ impl<'a> Runner<'a> {
             passes_over_unsupported: self.passes_over_unsupported,
             symptoms: self.symptoms,
             wanted: self.wanted.clone(),
-            comparison: self.comparison.clone(),
-            races: self.races.clone(),
-            restarts: Arc::clone(&self.restarts),
-            auditor: self.auditor.clone(),
-            timings: Arc::clone(&self.timings),
+            judge: self.judge.clone(),
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -150,23 +135,19 @@ impl<'a> Runner<'a> {
 
     /// Returns the settings with the script of their race, if they have a prepared one.
     fn staged<'c>(&self, config: &'c SimConfig) -> Cow<'c, SimConfig> {
-        self.races.as_ref().and_then(|races| races.staged(config)).map_or(Cow::Borrowed(config), Cow::Owned)
+        self.judge.as_ref().and_then(|judge| judge.races.staged(config)).map_or(Cow::Borrowed(config), Cow::Owned)
     }
 
     /// Returns the settings with which a run must be repeated, because it has shown what its faults need.
     pub(super) fn replacement(&self, config: &SimConfig, outcome: &RunOutcome) -> Option<SimConfig> {
         with_early_faults(config, outcome)
-            .or_else(|| self.races.as_ref()?.prepare(self, config, outcome))
-            .or_else(|| self.auditor.as_ref().and_then(|_| self.timings.correct(self, config, outcome)))
+            .or_else(|| self.judge.as_ref()?.races.prepare(self, config, outcome))
+            .or_else(|| self.judge.as_ref()?.timings.correct(self, config, outcome))
     }
 
     /// Changes the verdict of a run, if the search expects its failure or has checks of its own.
     fn revise(&self, config: &SimConfig, outcome: &mut RunOutcome) {
-        if !self.races.as_ref().is_some_and(|races| races.judge(self, config, outcome)) {
-            self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
-            self.restarts.judge(self, config, outcome);
-            self.auditor.as_ref().inspect(|it| it.judge(self, config, outcome));
-        }
+        self.judge.as_ref().inspect(|judge| judge.revise(self, config, outcome));
         self.symptoms.inspect(|it| it.accept(outcome));
     }
 

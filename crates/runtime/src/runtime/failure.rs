@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::incidents::UNPLANNED;
 use super::numbers::{self, normalised};
+use super::plain_checks::{UNPLANNED, heading};
 use super::waits::write_table;
 use super::{TaskRow, intern, within_packages};
 use tumult_base::Time;
@@ -219,7 +219,7 @@ impl Failure {
             Cause::Unsupported { .. } => ("unsupported", ""),
             Cause::NotReady { what, .. } => ("not ready", what),
             // A crash after a harmless fault is the same failure, so that shrinking can remove the fault.
-            Cause::EarlyCrash { .. } => (UNPLANNED, ""),
+            Cause::EarlyCrash { .. } => (UNPLANNED.0, ""),
         };
         format!("{kind} {}", normalised(text)).trim_end().to_owned()
     }
@@ -280,7 +280,7 @@ impl FailureInternals for Failure {
 
     fn symptom(&self) -> String {
         let text = match &self.cause {
-            Cause::Violation { id, title, .. } => return format!("{id} {title}"),
+            Cause::Violation { id, title, .. } => return heading(id, title),
             Cause::Unreachable { name, .. } => return format!("unreachable!({name:?})"),
             // The same bug can be either, by the moment at which its last task stops.
             Cause::NotRecovered { how: Stuck::Deadlock | Stuck::Livelock, what, .. } => {
@@ -343,7 +343,7 @@ impl fmt::Display for Failure {
             Cause::Violation { id, title, what, site } => {
                 // The location belongs to the first line; the others are details.
                 let (first, rest) = what.split_at(what.find('\n').unwrap_or(what.len()));
-                write!(f, "{id} {title}: {first}   {site}{rest}")
+                write!(f, "{}: {first}   {site}{rest}", heading(id, title))
             }
             Cause::Undecided { what } => write!(f, "undecided: {what}"),
             Cause::Unreachable { name, site } => {

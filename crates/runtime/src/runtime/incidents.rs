@@ -9,8 +9,6 @@ use tumult_base::{ProcessId, Time};
 
 /// The exit status of a Rust program whose main thread has panicked.
 pub const PANICKED: i32 = 101;
-/// The ID of the invariant that an unexplained crash violates in an experiment file.
-pub const UNPLANNED: &str = "PLAN";
 
 /// Maximum number of different lines of each kind.
 const LINES_MAX: usize = 8;

@@ -25,6 +25,7 @@ mod numbers;
 mod output;
 mod own_thread;
 mod panics;
+pub mod plain_checks;
 pub mod plain_test;
 pub mod requests;
 mod rules;

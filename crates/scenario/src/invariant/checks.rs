@@ -216,7 +216,10 @@ impl Checks {
     /// Adds a violation, unless its invariant was violated before.
     pub(crate) fn add_violation(&self, violation: Violation) {
         let mut found = self.found.borrow_mut();
-        if !found.iter().any(|v| v.invariant.id == violation.invariant.id) {
+        if !found
+            .iter()
+            .any(|v| (v.invariant.id, v.invariant.title) == (violation.invariant.id, violation.invariant.title))
+        {
             found.push(violation);
         }
     }

@@ -250,5 +250,8 @@ fn first_line(bytes: &[u8]) -> &[u8] {
 fn as_text(bytes: &[u8]) -> Option<Message> {
     let text = str::from_utf8(bytes).ok().filter(|it| it.chars().all(|c| c.is_whitespace() || !c.is_control()))?;
     let line = shortened(text, TEXT_MAX).split_whitespace().collect::<Vec<_>>().join(" ");
-    Some(Message::new(bytes.len(), line, Meaning::Other))
+    let mut headers = text.lines().take_while(|line| !line.is_empty()).filter_map(|line| line.split_once(':'));
+    let key = headers.find(|(name, _)| name.to_ascii_lowercase().contains("idempotency"));
+    let idempotency_key = key.map(|(_, value)| value.trim().into());
+    Some(Message { idempotency_key, ..Message::new(bytes.len(), line, Meaning::Other) })
 }

@@ -53,6 +53,8 @@ pub struct Listing {
     pub focus: Vec<String>,
     /// The suspensions of cancellable futures in the period.
     pub suspensions: Vec<Suspension>,
+    /// The Unix time at which the run has begun, in seconds, by the clock of its first process.
+    pub date: i64,
     /// The index of the request that a fault has hit.
     pub disturbed: Option<usize>,
     /// The outcome of that fault.

@@ -39,7 +39,7 @@ pub struct AuditState {
 }
 
 impl Sim {
-    /// Lets the faults of the search end, and background work finish. Clients that record their flows wait themselves.
+    /// Lets the faults of the search end, and background work finish, and then reads the data. Clients that record their flows wait themselves.
     pub(crate) fn settle(&mut self) {
         let is_due = self.audit.flows.is_empty() && !self.has_failed();
         let Some(audit) = self.config.search.audit.filter(|_| is_due) else { return };
@@ -49,9 +49,16 @@ impl Sim {
             let faults = self.fault_outcomes();
             let calm = faults.iter().filter(|it| it.fault.is_searched()).filter_map(end).fold(idle_since, Time::max);
             let until = (calm + audit.settling()).min(self.now() + Duration::from_secs(1));
-            if until <= self.now() || !self.advance_in_audit(until) {
+            if until <= self.now() {
+                break;
+            }
+            if !self.advance_in_audit(until) {
                 return;
             }
+        }
+        let faults = self.fault_outcomes();
+        if self.extras.readers.servers().all(|server| self.why_down(ProcessId(server), &faults).is_none()) {
+            self.keep_last_state();
         }
     }
 

@@ -41,7 +41,7 @@ impl Sim {
         let is_waiting = || run.world.borrow().clients_left > 0 && !run.failed.get();
         let until = Until::Condition(&mut || timeout.is_none() && hangs() || !is_waiting() || can_skip_rest());
         // Only the runs of a search have more in common than their startup, and so take a later snapshot.
-        if self.has_searched_fault() {
+        if self.has_searched_fault() || self.config.search.inspection.is_some() {
             self.execute(limit, until)
         } else {
             run_until(&run, limit, until)

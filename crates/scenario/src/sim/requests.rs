@@ -107,8 +107,13 @@ impl Sim {
         // Without phases, the faults are lifted only when the plain test has ended, however long they delay it.
         let has_fixed_end = begins_with_triggers || self.run.executables.borrow().tested.process.is_none();
         let ends_at = end.map(|(at, ..)| at).filter(|_| has_fixed_end);
+        let world = self.run.world.borrow();
+        let wall_ns = world.processes.iter().next().map_or(0, |(_, first)| first.clock.wall_at(world.now()));
+        let date = (wall_ns - world.now().as_nanos().cast_signed()) / 1_000_000_000;
+        drop(world);
         Listing {
             exchanges,
+            date,
             startup: 0..self.startup.interruptions.writes,
             starts: self.searchable_starts(),
             early_faults,

@@ -82,8 +82,8 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         unplanned.update(|lines| *lines = found);
     });
     if let Some((at, cause)) = x.first_early_crash().or_else(|| gravest(x, definition, &first, file)) {
-        if let Cause::Violation { id, .. } = cause {
-            let requests = clients.values().find_map(|it| it.read(|results| read_back::requests(x, results, id)));
+        if let Cause::Violation { title, .. } = cause {
+            let requests = clients.values().find_map(|it| it.read(|results| read_back::requests(x, results, title)));
             x.inner().executables.borrow_mut().requests = requests;
         }
         x.fail_at(at, cause);
@@ -96,7 +96,8 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
 /// Returns the gravest violation that the file does not allow.
 fn gravest(x: &Sim, definition: &Definition, first: &FirstViolation, file: &str) -> Option<(Time, Cause)> {
     let violation = |InvariantInfo { id, title, .. }: &InvariantInfo| {
-        let found = x.violations().into_iter().find(|violation| violation.invariant.id == *id)?;
+        let found =
+            x.violations().into_iter().find(|found| (found.invariant.id, found.invariant.title) == (*id, *title))?;
         Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
     };
     let is_forbidden = |obligation, (at, cause): &(Time, Cause)| {

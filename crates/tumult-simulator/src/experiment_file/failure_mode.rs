@@ -7,6 +7,7 @@ use serde::Deserialize;
 use tumult_journal::input::{self, Limit};
 use tumult_runner::failure_modes::{self, ModeOptions, run_standalone_mode};
 use tumult_runner::search::findings::Modes;
+use tumult_runner::search::former_names::current_part;
 use tumult_sim::Experiment;
 use tumult_sim::search::{TestDecl, TestKind};
 
@@ -153,7 +154,9 @@ impl FailureMode {
             decl,
             scenario: |_| (),
         };
-        let symptoms = self.symptom.0.iter().map(String::as_str).collect::<Vec<_>>().leak();
+        // An earlier release may have written the file. Its own invariant can have a former ID too, so both texts count.
+        let current = self.symptom.0.iter().filter_map(|text| Some(&*current_part(text)?.leak()));
+        let symptoms = self.symptom.0.iter().map(String::as_str).chain(current).collect::<Vec<_>>().leak();
         let options = ModeOptions {
             is_open: self.open,
             fixed: self.fixed.as_deref(),

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tumult_base::judge::Obligation;
+use tumult_runner::search::findings::checks::DUPLICATED;
 use tumult_runtime::runtime;
+use tumult_runtime::runtime::plain_checks::{UNCOUNTED, UNPLANNED};
 use tumult_sim::invariant::{InvariantInfo, Query};
 use tumult_sim::{Invariant, Sim, Verdict, violated};
 
@@ -74,7 +76,7 @@ impl DataInvariant {
         let is_id = id.starts_with(|c: char| c.is_ascii_uppercase())
             && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         require(is_id, key_of("id"), format!("invalid ID `{id}`: expected an ID such as `NO_OVERSELL` or `INV_001`"))?;
-        let is_taken = super::read_back::IDS.contains(&id.as_str()) || id == super::surprises::AS_PLANNED.info.id;
+        let is_taken = [DUPLICATED, UNPLANNED.0, UNCOUNTED.0].contains(&id.as_str());
         require(!is_taken, key_of("id"), format!("invalid ID `{id}`: a built-in check has it; choose another one"))?;
         require(!title.trim().is_empty(), key_of("title"), "the title is empty; write the claim")?;
         check::request(&key_of("query"), query, (Number::Unneeded, &[]), definition)?;

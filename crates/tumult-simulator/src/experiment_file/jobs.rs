@@ -103,7 +103,7 @@ impl Jobs<'_> {
                 _ if overdue.contains(job) => (LATE, format!("took effect, but not `within` {within:?} after POST")),
                 _ => continue,
             };
-            found.entry(invariant.info.id).or_insert((what, vec![])).1.push(job.0);
+            found.entry(invariant.info.title).or_insert((what, vec![])).1.push(job.0);
         }
         if found.is_empty() {
             read_back::try_unsent_request(self.results, "effects", &accepted[0], |it| self.has_effect(it));
@@ -111,8 +111,8 @@ impl Jobs<'_> {
         let checked = || accepted.iter().map(|(number, _)| *number).collect();
         Ok(found
             .into_iter()
-            .map(|(id, (what, requests))| Finding {
-                id,
+            .map(|(title, (what, requests))| Finding {
+                title,
                 text: self.describe(&requests, &what),
                 requests,
                 checked: checked(),

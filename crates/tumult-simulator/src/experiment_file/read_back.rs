@@ -5,7 +5,9 @@ use std::thread;
 use std::time::Duration;
 
 use tumult_base::judge::Obligation;
+use tumult_runner::search::findings::checks;
 use tumult_runtime::runtime;
+use tumult_runtime::runtime::plain_checks::UNCOUNTED;
 use tumult_runtime::runtime::requests::{Request, Requests};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::invariant::InvariantInfo;
@@ -23,6 +25,7 @@ use super::{audit, jobs, verify};
 pub(super) const STEPS: u32 = 20;
 /// A number that no request has.
 const NEVER_SENT: u64 = 987_654_321;
+const READ_BACK: &str = "acknowledged requests can be read back";
 
 /// The number of a request, and the named groups of its answer.
 pub(super) type Sent = (u64, Vec<Capture>);
@@ -30,8 +33,8 @@ pub(super) type Sent = (u64, Vec<Capture>);
 /// A violation that a client has found.
 #[derive(Debug)]
 pub(super) struct Finding {
-    /// The ID of the invariant.
-    pub(super) id: &'static str,
+    /// The title of the invariant. Several have the same ID.
+    pub(super) title: &'static str,
     pub(super) text: String,
     /// The requests that have the defect, beginning with the one that the text names.
     pub(super) requests: Vec<u64>,
@@ -43,7 +46,7 @@ impl Finding {
     /// Creates a finding about the last of the `checked` requests.
     pub(super) fn new(invariant: Invariant<Results>, text: String, checked: &[Sent]) -> Self {
         let checked: Vec<u64> = checked.iter().map(|(number, _)| *number).collect();
-        Self { id: invariant.info.id, text, requests: Vec::from_iter(checked.last().copied()), checked }
+        Self { title: invariant.info.title, text, requests: Vec::from_iter(checked.last().copied()), checked }
     }
 }
 
@@ -64,24 +67,23 @@ impl ReadBack {
     }
 }
 
-/// Defines an invariant for each kind of finding, because shrinking keeps the ID. The tag `data` means a loss in the journal.
+/// Defines an invariant for each kind of finding. The tag `data` means a loss in the journal.
 macro_rules! invariants {
-    ($($id:ident $title:literal $tags:tt)*) => {
-        pub(super) const IDS: &[&str] = &[$(stringify!($id)),*];
-        $(pub(super) const $id: Invariant<Results> = Invariant {
-            info: &InvariantInfo { id: stringify!($id), title: $title, tags: &$tags, name: "verify", module: "", file: "", line: 0 },
-            check: |results| verdict(results, stringify!($id)),
+    ($($name:ident = $check:expr, $tags:tt;)*) => {
+        $(pub(super) const $name: Invariant<Results> = Invariant {
+            info: &InvariantInfo { id: $check.0, title: $check.1, tags: &$tags, name: "verify", module: "", file: "", line: 0 },
+            check: |results| verdict(results, $check.1),
         };)*
     };
 }
 
 invariants! {
-    WRONG_REPLY "a request may fail, but its reply is never wrong" []
-    DATA "acknowledged requests can be read back" ["data"]
-    LOST "each accepted job takes effect" ["data"]
-    DUPLICATED "no job takes effect twice" []
-    UNREACHABLE "the effects of each job can be counted" []
-    LATE "acknowledged requests take effect in time" []
+    WRONG_REPLY = (checks::WRONG_EFFECT, "a request may fail, but its reply is never wrong"), [];
+    DATA = (checks::LOST_EFFECT, READ_BACK), ["data"];
+    LOST = (checks::LOST_EFFECT, "each accepted job takes effect"), ["data"];
+    DUPLICATED = (checks::DUPLICATED, "no job takes effect twice"), [];
+    UNREACHABLE = UNCOUNTED, [];
+    LATE = (checks::NO_RECOVERY, "acknowledged requests take effect in time"), [];
 }
 
 /// Returns the invariants of a client, the gravest first.
@@ -94,18 +96,18 @@ pub(super) fn invariants(client: &Client) -> impl Iterator<Item = Invariant<Resu
     client.judges_replies().then_some(WRONG_REPLY).into_iter().chain(of_reads.iter().copied())
 }
 
-fn verdict(Results { client, read_back, is_over, .. }: &Results, id: &str) -> Verdict {
-    if read_back.findings.is_none() && *is_over && ["DATA", "UNREACHABLE"].contains(&id) {
+fn verdict(Results { client, read_back, is_over, .. }: &Results, title: &str) -> Verdict {
+    if read_back.findings.is_none() && *is_over && [READ_BACK, UNCOUNTED.1].contains(&title) {
         return violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done);
     }
-    let found = read_back.all().find(|it| it.id == id);
+    let found = read_back.all().find(|finding| finding.title == title);
     found.map_or(Verdict::Holds, |it| violated!("{}", it.text))
 }
 
-/// Returns the requests of a client for the report, if one of them has violated the invariant with this ID.
-pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Results, id: &str) -> Option<Requests> {
+/// Returns the requests of a client for the report, if one of them has violated the invariant with this title.
+pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Results, title: &str) -> Option<Requests> {
     let findings: Vec<&Finding> = read_back.all().collect();
-    let failed = *findings.iter().find(|it| it.id == id)?.requests.first()?;
+    let failed = *findings.iter().find(|finding| finding.title == title)?.requests.first()?;
     let suspects: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.requests).collect();
     let checked: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.checked).collect();
     let request = |ended: &Ended| {

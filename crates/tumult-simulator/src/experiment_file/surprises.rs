@@ -4,7 +4,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use tumult_base::judge::{Allowance, Event};
-use tumult_runtime::runtime::incidents::{Death, UNPLANNED};
+use tumult_runner::search::former_names::current_part;
+use tumult_runtime::runtime::incidents::Death;
+use tumult_runtime::runtime::plain_checks::UNPLANNED;
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Cause, Invariant, Sim, Surprise, Time, Verdict, violated};
 
@@ -18,8 +20,8 @@ const MAY_BE_TEST: &str = "if it is a test that has failed, declare it in the ta
 /// The invariant of the descriptions that [`forbidden`] returns.
 pub(super) const AS_PLANNED: Invariant<Vec<String>> = Invariant {
     info: &InvariantInfo {
-        id: UNPLANNED,
-        title: "exactly the planned faults occur",
+        id: UNPLANNED.0,
+        title: UNPLANNED.1,
         tags: &[],
         name: "allow",
         module: "",
@@ -33,14 +35,20 @@ pub(super) const AS_PLANNED: Invariant<Vec<String>> = Invariant {
 #[derive(Debug, PartialEq)]
 pub(super) enum Allowed {
     SkippedFaults,
-    Problem(Allowance),
+    /// An allowance, and the same one with the current ID if it names a former one.
+    Problem(Vec<Allowance>),
 }
 
 impl FromStr for Allowed {
     type Err = tumult_base::Error;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text == "skipped_faults" { Ok(Self::SkippedFaults) } else { text.parse().map(Self::Problem) }
+        if text == "skipped_faults" {
+            return Ok(Self::SkippedFaults);
+        }
+        let current =
+            text.split_once(':').and_then(|(name, part)| Some(format!("{name}: {}", current_part(part.trim())?)));
+        [text].into_iter().chain(current.as_deref()).map(str::parse).collect::<Result<_, _>>().map(Self::Problem)
     }
 }
 
@@ -49,7 +57,9 @@ pub(super) fn allow(sim: &mut Sim, definition: &Definition) {
     for entry in &definition.allow {
         match &entry.0 {
             Allowed::SkippedFaults => sim.allow_skipped_faults(),
-            Allowed::Problem(allowance) => sim.inner().with_ledger(|ledger| ledger.allow(allowance.clone())),
+            Allowed::Problem(all) => {
+                sim.inner().with_ledger(|ledger| all.iter().for_each(|one| ledger.allow(one.clone())));
+            }
         }
     }
 }

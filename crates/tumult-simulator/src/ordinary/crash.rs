@@ -259,8 +259,8 @@ impl Run<'_> {
         if !self.has_faults() {
             self.require("the check", "it must pass after the program has run to its end");
         } else if let Some(what) = self.failure("the check") {
-            let title = "the check passes after each fault";
-            self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
+            let (id, title) = tumult_runtime::runtime::plain_checks::FAILED_CHECK;
+            self.sim.fail_at(self.sim.now(), Cause::Violation { id, title, what, site: String::new() });
         }
         self.boots.changes.borrow().end_check(self.sim.inner(), search.check.contains("PRINTED"));
         self.sim.run();

@@ -6,7 +6,8 @@ mod output;
 use std::path::Path;
 
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_runner::search::census::{FAILED_TEST, PLAIN_TEST, PlainTestSettings};
+use tumult_runner::search::census::{PLAIN_TEST, PlainTestSettings};
+use tumult_runtime::runtime::plain_checks::FAILED_TEST;
 use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Cause, Failure, Process, Sim};
 

@@ -1,14 +1,13 @@
 //! [`Attempts`]: the transactions that the disturbed request has ended, and those that repeat them.
 
 use std::cell::LazyCell;
-use std::time::Duration;
 
 use tumult_base::message::{Meaning, Message, Operation, Verb};
 use tumult_base::{Time, fixed_words, shortened, words};
 use tumult_runner::search::census::DisturbedRun;
 use tumult_scenario::requests::{Call, Exchange, Transaction, transactions};
 
-use super::generated::Masked;
+use super::generated::masked;
 
 /// Maximum number of characters of a write in a finding.
 pub(super) const SHOWN: usize = 100;
@@ -26,8 +25,6 @@ pub(super) struct Attempts<'a> {
     pub(super) second: Vec<&'a Transaction<'a>>,
     /// The first call since the fault on the connection of the retry.
     pub(super) restart: &'a Call<'a>,
-    /// The time from the start of the first attempt to the end of the second.
-    pub(super) period: Duration,
     /// The number of such writes without and with the fault, if exactly one retry explains the difference.
     pub(super) counts: Option<[usize; 2]>,
     /// Whether it increments a counter whose value then names a key. A repetition only skips an ID.
@@ -93,7 +90,7 @@ impl<'a> Traffic<'a> {
 
     /// Joins a `group` of all `pairs`.
     fn joined<'s>(&'s self, run: &DisturbedRun<'_>, group: &[Pair<'s>], pairs: &[Pair<'s>]) -> Attempts<'s> {
-        let ([first, _], [_, retry]) = (group[0], group[group.len() - 1]);
+        let [_, retry] = group[group.len() - 1];
         let of_connection = self.all.iter().filter(|other| other.connection == retry.connection);
         let mut calls = of_connection.flat_map(|other| &other.calls).filter(|call| call.exchanges[0] > run.disturbed);
         let counts_by = |is_like: fn(&Transaction<'_>, &Transaction<'_>) -> bool| {
@@ -105,7 +102,6 @@ impl<'a> Traffic<'a> {
             first: group.iter().map(|[first, _]| *first).collect(),
             second: group.iter().map(|[_, second]| *second).collect(),
             restart: calls.next().expect("the retry has a call"),
-            period: period(run, first, retry),
             counts: counts_by(|one, other| one.operations().eq(other.operations()))
                 .or_else(|| counts_by(has_kinds_of))
                 .or_else(|| counts_by(|one, other| opening(one) == opening(other))),
@@ -120,12 +116,6 @@ impl<'a> Traffic<'a> {
     fn count(&self, is_counted: impl Fn(&Transaction<'_>) -> bool) -> [usize; 2] {
         [&self.usual, &self.all].map(|all| all.iter().filter(|transaction| is_counted(transaction)).count())
     }
-}
-
-/// Returns the time from the first call of the `first` attempt to the last call of its `retry`.
-pub(super) fn period(run: &DisturbedRun<'_>, first: &Transaction<'_>, retry: &Transaction<'_>) -> Duration {
-    let sent = |call: &Call<'_>| run.listing.exchanges[call.exchanges[1]].sent;
-    sent(retry.end()) - sent(&first.calls[0])
 }
 
 impl Attempts<'_> {
@@ -147,9 +137,8 @@ impl Attempts<'_> {
     /// Returns whether `others` begin their writes as the first attempt does, apart from generated values.
     pub(super) fn is_first_among<'a>(&self, others: impl Iterator<Item = &'a Transaction<'a>>) -> bool {
         let is_candidate = |other: &&Transaction<'_>| self.first.iter().any(|first| opening(first) == opening(other));
-        let others: Vec<Masked> = others.filter(is_candidate).map(|other| Masked::new(&first_write(other))).collect();
-        let mut own = self.first.iter().map(|first| Masked::new(&first_write(first)));
-        own.all(|own| others.iter().any(|other| own.is_like(other, self.period)))
+        let others: Vec<String> = others.filter(is_candidate).map(|other| masked(&first_write(other))).collect();
+        self.first.iter().all(|first| others.contains(&masked(&first_write(first))))
     }
 
     pub(super) fn differ_only_in_numbers(&self) -> bool {
@@ -177,7 +166,7 @@ fn opening<'a>(transaction: &Transaction<'a>) -> Option<&'a str> {
     Some(&transaction.operations().min_by_key(|operation| !is_work(operation))?.kind)
 }
 
-fn has_kinds_of(one: &Transaction<'_>, other: &Transaction<'_>) -> bool {
+pub(super) fn has_kinds_of(one: &Transaction<'_>, other: &Transaction<'_>) -> bool {
     one.operations().map(|operation| &operation.kind).eq(other.operations().map(|operation| &operation.kind))
 }
 

@@ -5,8 +5,8 @@ use tumult_runner::search::census::DisturbedRun;
 use tumult_scenario::fault::What;
 use tumult_scenario::requests::{Exchange, Transaction, transactions};
 
-use super::attempts::{Attempts, may_write, period, text};
-use super::generated::Masked;
+use super::attempts::{Attempts, may_write, text};
+use super::generated::masked;
 
 /// The transactions of the disturbed request's sender with all servers, in their order.
 pub(super) struct Steps<'a> {
@@ -30,10 +30,7 @@ impl<'a> Steps<'a> {
             let step = |transaction: Transaction<'a>| {
                 let exchange: &Exchange = &exchanges[transaction.end().exchanges[0]];
                 (exchange.sender == sender && transaction.operations().any(|operation| operation.verb != Verb::Ping))
-                    .then(|| Step {
-                        identity: (exchange.receiver, Masked::new(&text(&transaction.calls)).text),
-                        transaction,
-                    })
+                    .then(|| Step { identity: (exchange.receiver, masked(&text(&transaction.calls))), transaction })
             };
             transactions(exchanges).into_iter().filter_map(step).collect()
         });
@@ -54,7 +51,7 @@ impl<'a> Steps<'a> {
             Some((&first.transaction, &second.transaction))
         });
         let writes = pairs.filter(|(first, second)| may_write(first) && first.has_ended() && second.has_ended());
-        writes.map(|(first, second)| attempts(run, first, second)).collect()
+        writes.map(|(first, second)| attempts(first, second)).collect()
     }
 }
 
@@ -64,12 +61,11 @@ impl Step<'_> {
     }
 }
 
-fn attempts<'a>(run: &DisturbedRun<'_>, first: &'a Transaction<'a>, second: &'a Transaction<'a>) -> Attempts<'a> {
+fn attempts<'a>(first: &'a Transaction<'a>, second: &'a Transaction<'a>) -> Attempts<'a> {
     Attempts {
         first: vec![first],
         second: vec![second],
         restart: &second.calls[0],
-        period: period(run, first, second),
         counts: None,
         takes_id: false,
         is_acknowledged: true,

@@ -6,11 +6,12 @@ use std::time::Duration;
 use tumult_base::{Effect, ProcessId, Time};
 use tumult_kernel::net::tcp::StreamId;
 use tumult_runner::search::census::DisturbedRun;
-use tumult_scenario::requests::{Call, Inspection, Listing, Transaction, transactions};
+use tumult_scenario::requests::{Call, Exchange, Inspection, Listing, Transaction, transactions};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 use tumult_sim::data::{Data, Scope};
 
+use super::attempts::has_kinds_of;
 use crate::experiment_file::test_servers::Presets;
 
 /// The time that a server gets beyond that of its original reply, because the repeated run draws other latencies.
@@ -22,31 +23,58 @@ const FAILED: &str = "the run has failed while the data of its server was read";
 /// The data, or the reason for which it is unknown.
 type Dump = Result<Data, String>;
 
+/// The requests of a run, and the function that repeats it up to an inspection.
+type Run<'a> = (&'a [Exchange], &'a dyn Fn(Inspection) -> Listing);
+
 /// Returns the data if the server never gets the commits of an `attempt`.
 pub(super) fn before(run: &DisturbedRun<'_>, attempt: &[&Transaction<'_>]) -> Dump {
     let (first, last) = (attempt[0].end(), attempt[attempt.len() - 1].end());
-    dump_of(&repeat(run, [first, last], first.bytes().start))
+    dump_of(&repeat((&run.listing.exchanges, run.inspect), [first, last], first.bytes().start))
 }
 
 /// Returns the data at the same time, if it gets them.
 pub(super) fn after(run: &DisturbedRun<'_>, attempt: &[&Transaction<'_>]) -> Dump {
+    after_in((&run.listing.exchanges, run.inspect), attempt).map(|(data, _)| data)
+}
+
+/// Returns the data after the counterpart of a `transaction` in the run with another seed, and the date of that run.
+pub(super) fn after_varied(run: &DisturbedRun<'_>, transaction: &Transaction<'_>) -> Result<(Data, i64), String> {
+    let (ours, theirs, end) = (&run.listing.exchanges, (run.varied)(), transaction.end().exchanges[1]);
+    let [own, varied] = [ours, &theirs].map(|exchanges| {
+        let is_alike = |other: &Transaction<'_>| {
+            other.has_ended()
+                && has_kinds_of(other, transaction)
+                && exchanges[other.end().exchanges[1]].route() == ours[end].route()
+        };
+        transactions(exchanges).into_iter().filter(is_alike).collect::<Vec<_>>()
+    });
+    let earlier = own.iter().filter(|other| other.end().exchanges[1] < end).count();
+    let counterpart = varied.get(earlier).or(varied.last());
+    let counterpart =
+        counterpart.ok_or("a run with another seed and date lacks it, so its generated values are unknown")?;
+    after_in((&theirs, run.inspect_varied), &[counterpart])
+}
+
+fn after_in(run: Run<'_>, attempt: &[&Transaction<'_>]) -> Result<(Data, i64), String> {
     let last = attempt[attempt.len() - 1];
     let listing = repeat(run, [attempt[0].end(), last.end()], last.end().bytes().end);
     let rows = dump_of(&listing)?;
     let has_ended = transactions(&listing.exchanges).iter().any(|repeated| {
         repeated.connection == last.connection && repeated.end().number == last.end().number && repeated.has_ended()
     });
-    has_ended.then_some(rows).ok_or_else(|| "its effect is unknown, because it waits for another client".into())
+    has_ended
+        .then_some((rows, listing.date))
+        .ok_or_else(|| "its effect is unknown, because it waits for another client".into())
 }
 
 pub(super) fn before_call(run: &DisturbedRun<'_>, call: &Call<'_>) -> Dump {
-    dump_of(&repeat(run, [call; 2], call.bytes().start))
+    dump_of(&repeat((&run.listing.exchanges, run.inspect), [call; 2], call.bytes().start))
 }
 
 /// Repeats a run for the time of some calls, in which the server gets only their connection, up to this length.
-fn repeat(run: &DisturbedRun<'_>, [first, last]: [&Call<'_>; 2], len: usize) -> Listing {
-    let [first, last] = [first.exchanges[0], last.exchanges[1]].map(|index| &run.listing.exchanges[index]);
-    (run.inspect)(Inspection {
+fn repeat((exchanges, inspect): Run<'_>, [first, last]: [&Call<'_>; 2], len: usize) -> Listing {
+    let [first, last] = [first.exchanges[0], last.exchanges[1]].map(|index| &exchanges[index]);
+    inspect(Inspection {
         from: Time::from_nanos(first.sent.as_nanos().saturating_sub(1)),
         server: first.receiver,
         connection: first.connection,

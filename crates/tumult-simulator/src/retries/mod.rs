@@ -2,14 +2,15 @@
 //!
 //! `attempts` finds the retry of the disturbed request, and `earlier` the steps before it that are repeated too. For each of
 //! two attempts, the run is repeated twice up to an `inspection`, in which the server gets the bytes of that connection with
-//! and without the attempt, and nothing from other clients. The `difference` between its two dumps is the effect of that
-//! attempt alone, apart from `generated` values. If the data is unknown, the test can still have `noticed` a second effect.
+//! and without the attempt, and nothing from other clients. The difference between its two dumps is the `effect` of that
+//! attempt alone, and a run with another seed shows its noise. Requests are matched without their `generated` values. If the data
+//! is unknown, the test can still have `noticed` a second effect.
 //!
 //! *Must never* infer an effect from the wording of a request, or take an unknown effect for none.
 
 mod attempts;
-mod difference;
 mod earlier;
+mod effect;
 mod generated;
 mod inspection;
 mod noticed;
@@ -19,16 +20,17 @@ use std::collections::BTreeSet;
 
 use tumult_base::message::{Meaning, Operation, Verb};
 use tumult_base::shortened;
+use tumult_oracle::{Baseline, Observation};
 use tumult_runner::search::census::{DisturbedRun, Retry};
 use tumult_scenario::requests::{Exchange, transactions};
 use tumult_servers::ROWS_MAX;
-use tumult_sim::data::Row;
+use tumult_sim::data::Data;
 
 use attempts::{Attempts, Traffic, times_sent};
-use difference::Difference;
 use earlier::Steps;
+use effect::{Effect, Written};
 pub(crate) use inspection::inspect;
-use inspection::{after, before};
+use inspection::{after, after_varied, before, before_call};
 
 /// Returns the result for each write that a run has repeated because of its disturbed request.
 pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
@@ -74,34 +76,42 @@ fn unconfirmed(run: &DisturbedRun<'_>) -> Option<Retry> {
 /// Returns `None` if the first attempt is no write, or the second no retry.
 fn judge(run: &DisturbedRun<'_>, attempts: &Attempts<'_>) -> Result<Option<Retry>, String> {
     let once = after(run, &attempts.first)?;
-    match (compare(run, attempts, &once.rows)?, once.omitted) {
+    let omitted = once.omitted.clone();
+    match (compare(run, attempts, once)?, omitted) {
         (None | Some(Retry::Harmless), Some(name)) => Err(format!("`{name}` has more than {ROWS_MAX} rows")),
         (result, _) => Ok(result),
     }
 }
 
 /// Judges by the rows that could be read. `once` has those after the first attempt.
-fn compare(run: &DisturbedRun<'_>, attempts: &Attempts<'_>, once: &[Row]) -> Result<Option<Retry>, String> {
-    let untouched = before(run, &attempts.first)?.rows;
-    let first = Difference::between(&untouched, once);
-    if first.is_empty() {
-        return Ok(None);
-    }
-    let (meanwhile, twice) = (before(run, &attempts.second)?.rows, after(run, &attempts.second)?.rows);
-    let mut second = Difference::between(&meanwhile, &twice).without_generated(attempts.period);
-    second.retain_collections_of(&first);
-    let persists = |earlier| Difference::between(earlier, &twice).without_generated(attempts.period).overlaps(&second);
+fn compare(run: &DisturbedRun<'_>, attempts: &Attempts<'_>, once: Data) -> Result<Option<Retry>, String> {
+    let untouched = before(run, &attempts.first)?;
+    let Some(written) = Written::between(&untouched, &once) else { return Ok(None) };
+    let all = [untouched, once, before(run, &attempts.second)?, after(run, &attempts.second)?];
+    let [untouched, once, meanwhile, twice] = all.map(|data| written.observe(data, run.listing.date));
+    let start =
+        LazyCell::new(|| Ok::<_, String>(written.observe(before_call(run, attempts.restart)?, run.listing.date)));
     // The retry may restore the result of the first attempt. That is harmless, unless another client has consumed it.
-    let start;
-    let is_repeated = persists(once)
-        || second.changes_length() && {
-            start = inspection::before_call(run, attempts.restart)?.rows;
-            persists(&start)
-        };
-    if !is_repeated || attempts.takes_id {
-        return Ok(Some(Retry::Harmless));
+    let repetition = |baseline: &Baseline| {
+        let second = Effect::of(baseline, &meanwhile, &twice);
+        let persists = |earlier: &Observation| Effect::of(baseline, earlier, &twice).overlaps(&second);
+        let is_repeated = persists(&once) || second.changes_length() && persists(start.as_ref().map_err(Clone::clone)?);
+        Ok::<_, String>((is_repeated && !attempts.takes_id).then_some(second))
+    };
+    let mut baseline = Baseline::new(untouched.clone(), once.clone(), &[], &[]);
+    let Some(exact) = repetition(&baseline)? else { return Ok(Some(Retry::Harmless)) };
+    // A value may be new at each attempt, but an additional row is never noise.
+    match after_varied(run, attempts.first[attempts.first.len() - 1]) {
+        Ok((varied, date)) => {
+            baseline = Baseline::new(untouched.clone(), once.clone(), &[], &[&written.observe(varied, date)]);
+        }
+        Err(why) if !exact.changes_length() => return Err(why),
+        Err(_) => {}
     }
-    let finding = describe_repetition(run, attempts, second.adds_like(&first))?.map(|how| {
+    baseline.keep_counters([&meanwhile, &twice]);
+    let Some(second) = repetition(&baseline)? else { return Ok(Some(Retry::Harmless)) };
+    let shares_row = second.adds_like(&Effect::of(&baseline, &untouched, &once));
+    let finding = describe_repetition(run, attempts, shares_row)?.map(|how| {
         let what = format!("`{}` {how}; the retry {second}", attempts.write(second.collection()));
         Retry::Duplicate(attempts.second[0].end().exchanges[1], what)
     });

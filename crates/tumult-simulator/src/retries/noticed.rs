@@ -11,7 +11,7 @@ use tumult_runner::search::census::{DisturbedRun, Retry};
 use tumult_scenario::requests::{Exchange, Route, Transaction, transactions};
 
 use super::attempts::{SHOWN, text};
-use super::generated::Masked;
+use super::generated::masked;
 
 /// Follows the write in a finding.
 pub(super) const EVIDENCE: &str = "ran twice, and the test fails; it passes if the first attempt is lost";
@@ -82,7 +82,7 @@ impl<'a> Step<'a> {
 
     /// Returns the text of its replies, without generated values.
     fn reply(&self) -> String {
-        Masked::new(&self.replies().map(|message| &*message.text).collect::<Vec<_>>().join(" ")).text
+        masked(&self.replies().map(|message| &*message.text).collect::<Vec<_>>().join(" "))
     }
 
     fn status(&self) -> Option<u16> {

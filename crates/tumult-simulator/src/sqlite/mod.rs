@@ -38,6 +38,7 @@ pub(crate) fn read_disk(disk: &Disk, scope: Scope) -> Option<Result<Data, String
     let mut data = Data::default();
     for main in databases {
         let path = &main.path;
+        data.files.push(path.clone());
         let [log, journal] = ["-wal", "-journal"]
             .map(|suffix| all.iter().find(|file| file.path.strip_suffix(suffix) == Some(path.as_str())));
         if [Some(main), log, journal].into_iter().flatten().any(|file| file.size() > FILE_MAX) {

@@ -82,7 +82,7 @@ fn databases_with_passwords_keep_their_data_through_a_kill_and_a_power_loss() {
     let project =
         Project::new("databases", &[("kept.toml", &text), ("lost.toml", &text.replace("appendonly yes", "save \"\""))]);
     project.run("tumult run kept.toml", 0, &[]);
-    assert!(!project.run("tumult run lost.toml", 1, &["DATA", "`keys`"]).contains("fourth"));
+    assert!(!project.run("tumult run lost.toml", 1, &["LOST_EFFECT", "`keys`"]).contains("fourth"));
 }
 
 const COMPOSE: &str = r#"

@@ -75,7 +75,7 @@ fn failed_write_must_have_all_of_its_effect_or_none() {
 #[test]
 fn machine_must_start_again_but_may_wait_for_a_lease() {
     let restarted = |options| search(&notes(options), &[FAIL_FAST, ("TUMULT_FOCUS", "GET")]);
-    restarted("pid-file").assert_finding("NO_RESTART web stays down", "FileExistsError");
+    restarted("pid-file").assert_finding("NO_RECOVERY web stays down", "FileExistsError");
     let slow = restarted("lease");
     assert!(
         slow.code == 0 && ["1 for review", "recovers slowly"].iter().all(|it| slow.report.contains(it)),
@@ -86,7 +86,7 @@ fn machine_must_start_again_but_may_wait_for_a_lease() {
 
 #[test]
 fn crashed_first_start_may_wait_for_its_lock_to_expire() {
-    search(&notes("migration"), &[FAIL_FAST]).assert_finding("NO_RESTART web cannot start again", "locked");
+    search(&notes("migration"), &[FAIL_FAST]).assert_finding("NO_RECOVERY web cannot start again", "locked");
     let patient = search(&notes("migration expiry"), &[]);
     assert_clean(&patient);
     assert!(patient.report.contains("interrupted starts: "), "{}", patient.report);
@@ -153,6 +153,12 @@ fn each_loss_in_a_run_is_a_finding() {
 fn row_of_the_page_after_a_redirect_is_no_part_of_the_write() {
     let text = changed(&races::file("order/{n}", "redirect"), "search = 'races'", "spare = ['db', 'web']");
     assert_clean(&search(&text, &[FAIL_FAST]));
+}
+
+#[test]
+fn write_that_must_be_refused_needs_no_effect() {
+    let text = changed(&races::file("register/{n} register/{n}", "unique"), "search = 'races'", "");
+    assert_clean(&search(&changed(&text, "'POST' }]", "'POST', status = 409 }]"), &[("TUMULT_TIME", "1ms")]));
 }
 
 #[test]

@@ -60,7 +60,8 @@ fn urls_and_bodies_carry_any_text() {
     let mut without_syntax = texts(|c| "/=".contains(c));
     without_syntax.retain(|text| text != "%41");
     verify("urls.toml", &json!([]), &without_syntax, &readers("{v}")[..3]).assert_finding("", "");
-    verify("urls.toml", &json!([]), &["a+b".into()], &readers("{v:raw}")[1..2]).assert_finding("DATA", "`612062`");
+    verify("urls.toml", &json!([]), &["a+b".into()], &readers("{v:raw}")[1..2])
+        .assert_finding("LOST_EFFECT", "`612062`");
 }
 
 #[test]
@@ -69,7 +70,7 @@ fn header_carries_any_text_without_control_characters() {
     verify("header.toml", &json!([]), &texts(char::is_control), &readers).assert_finding("", "");
     let refused = verify("header.toml", &json!([]), &["a\nb".into()], &readers);
     refused.assert_fails_with(&[r#"cannot send `"a\nb"` as `{v}`: a header cannot contain"#]);
-    assert!(!refused.report.contains("DATA"), "{}", refused.report);
+    assert!(!refused.report.contains("LOST_EFFECT"), "{}", refused.report);
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn later_machines_wait_for_a_one_off_command_which_must_succeed() {
 #[test]
 fn drawn_shutdown_has_the_given_grace() {
     let script = r#"mkdir /busy; trap "sleep 1; rmdir /busy; exit" TERM; sleep 999 & wait"#;
-    for (grace, finding) in [(", grace = '1500ms'", ""), ("", "PLAN")] {
+    for (grace, finding) in [(", grace = '1500ms'", ""), ("", "exactly the planned faults occur")] {
         let keys = format!("seeds = 3\nrandom_faults = {{ kinds = 'shutdown', every = '1s'{grace} }}");
         let text = file(&keys, "command = 'true'", &format!("command = ['sh', '-ec', '{script}']"));
         run("grace.toml", text, &[]).assert_finding(finding, "app ended by exit(1)");

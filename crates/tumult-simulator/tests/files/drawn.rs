@@ -128,7 +128,7 @@ fn verdict_of_a_drawn_experiment_is_right() {
     let mut statuses = [0; 3];
     for (status, case) in cases.filter_map(|case| Some((case.status()?, case))).take(count) {
         let ran = run("drawn.toml", case.text(), &[("TUMULT_CHECK", "off")]);
-        let is_verdict = status != 1 || ["hypothesis 1", "DATA"].iter().any(|id| ran.report.contains(id));
+        let is_verdict = status != 1 || ["hypothesis 1", "LOST_EFFECT"].iter().any(|id| ran.report.contains(id));
         assert!(ran.code == status && is_verdict, "expected {status} for\n{}\n{}", case.text(), ran.report);
         statuses[status as usize] += 1;
     }

@@ -29,9 +29,9 @@ fn jobs_are_lost_duplicated_late_or_unreachable() {
         ("exactly-once", "sleep 9; r incr done2", ""),
         ("at-least-once", twice, ""),
         ("exactly-once", twice, "DUPLICATED"),
-        ("at-least-once", "true", "LOST"),
-        ("at-least-once", "sleep 25; r incr done2", "LATE"),
-        ("at-least-once", "r rpush done2 x", "UNREACHABLE"),
+        ("at-least-once", "true", "LOST_EFFECT"),
+        ("at-least-once", "sleep 25; r incr done2", "NO_RECOVERY"),
+        ("at-least-once", "r rpush done2 x", "the effects of each job can be counted"),
     ] {
         let keys = format!(
             "[[workload]]\nname = 'c'\nevery = '2s'\nrequest.redis = 'rpush jobs {{n}}'\neffects.redis = 'get done{{n}}'\n\
@@ -45,9 +45,9 @@ fn jobs_are_lost_duplicated_late_or_unreachable() {
 fn verify_tells_late_from_lost_and_can_look_again() {
     for (work, finding, part) in [
         ("r incr done2", "", ""),
-        ("true", "DATA", "it was repeated for"),
-        ("sleep 20; r incr done2", "LATE", "raise `attempts`"),
-        ("r incr done2; sleep 20; r incr done2", "DATA", "was verified, but fails `verify` 30s later"),
+        ("true", "LOST_EFFECT", "it was repeated for"),
+        ("sleep 20; r incr done2", "NO_RECOVERY", "raise `attempts`"),
+        ("r incr done2; sleep 20; r incr done2", "LOST_EFFECT", "was verified, but fails `verify` 30s later"),
     ] {
         let keys = "[[workload]]\nname = 'c'\nevery = '2s'\nrequest.redis = 'rpush jobs {n}'\n\
                     verify = { redis = 'get done{n}', expect = '^1$' }\nsettle = '30s'";
@@ -57,7 +57,7 @@ fn verify_tells_late_from_lost_and_can_look_again() {
 
 #[test]
 fn later_requests_use_the_values_of_earlier_answers() {
-    for (script, finding) in [("true", ""), ("sleep 4; r del a.b", "DATA")] {
+    for (script, finding) in [("true", ""), ("sleep 4; r del a.b", "LOST_EFFECT")] {
         let keys = "[[workload]]\nname = 'c'\nsetup = [{ redis = 'echo a.b', expect = '(?<key>.+)' }]\n\
                     request = { redis = 'xadd {key} * n {n}', expect = '(?<id>.+)' }\n\
                     verify = { redis = 'xrange a.b {id} {id}', expect = '^{id}' }";

@@ -41,7 +41,7 @@ fn wrong_reply_fails_the_run_but_an_outage_does_not() {
     let run = |client: &str| with_client("wrong.toml", KILL, client);
     run("request = { redis = 'echo v{n}', expect = 'v{n}', never_wrong = true }").assert_finding("", "");
     let reader = "setup = [{ redis = 'set owner alice' }]\nrequest = { redis = 'get owner', expect = 'alice'";
-    run(&format!("{reader}, never_wrong = true }}")).assert_finding("WRONG_REPLY", "no `alice` in");
+    run(&format!("{reader}, never_wrong = true }}")).assert_finding("WRONG_EFFECT", "no `alice` in");
 
     let counted = run(&format!("{reader} }}"));
     counted.assert_finding("", "");
@@ -52,7 +52,7 @@ fn wrong_reply_fails_the_run_but_an_outage_does_not() {
 #[test]
 fn search_does_not_stop_a_spared_machine() {
     let client = "every = '1s'\nrequest.redis = 'set k{n} v'\nverify = { redis = 'get k{n}', expect = 'v' }";
-    with_client("spare.toml", "search = 'requests'", client).assert_finding("DATA", "kill db");
+    with_client("spare.toml", "search = 'requests'", client).assert_finding("LOST_EFFECT", "kill db");
     with_client("spare.toml", "search = 'requests'\nspare = 'db'", client).assert_finding("", "");
 }
 

@@ -18,6 +18,8 @@ def migrate() -> None:
         db.execute("BEGIN")
         db.execute("PRAGMA user_version = 1")
         for statement in SCHEMA:
+            if "stepwise" in OPTIONS and statement == SCHEMA[-1]:
+                db.commit()
             db.execute(statement)
         db.commit()
     elif "backup" in OPTIONS:

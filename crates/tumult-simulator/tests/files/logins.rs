@@ -54,7 +54,8 @@ fn lost_session_is_no_lost_write_and_hides_none() {
         let keys = format!("request = {write}\n{verify}");
         let correct = run_text(&restarted(options, &keys), &[]);
         assert!(correct.code == 0 && !correct.report.contains("warning"), "{keys}\n{}", correct.report);
-        run_text(&restarted(&format!("{options} volatile"), &keys), &[]).assert_finding("DATA", "request 1 of `user`");
+        run_text(&restarted(&format!("{options} volatile"), &keys), &[])
+            .assert_finding("LOST_EFFECT", "request 1 of `user`");
     }
 }
 
@@ -78,12 +79,15 @@ fn pass_repeats_its_own_login_before_it_is_read_back() {
     };
     for options in ["home", "deny", "hide", "inline"] {
         run_text(&text(options), &[]).assert_finding("", "");
-        run_text(&text(&format!("{options} volatile")), &[]).assert_finding("DATA", "request 1 of `user`");
+        run_text(&text(&format!("{options} volatile")), &[]).assert_finding("LOST_EFFECT", "request 1 of `user`");
     }
     // This server asks for a code, so that its login is not recognised.
     let locked_out = run_text(&changed(&text("deny"), "password =", "code ="), &[]);
     let report = &locked_out.report;
-    assert!(locked_out.code != 0 && report.contains("cannot read request 1") && !report.contains("DATA"), "{report}");
+    assert!(
+        locked_out.code != 0 && report.contains("cannot read request 1") && !report.contains("LOST_EFFECT"),
+        "{report}"
+    );
 }
 
 #[test]

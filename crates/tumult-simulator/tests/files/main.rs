@@ -7,6 +7,7 @@ mod captures;
 mod deployments;
 mod disks;
 mod drawn;
+mod drawn_services;
 mod dumps;
 mod effects;
 mod failed_starts;

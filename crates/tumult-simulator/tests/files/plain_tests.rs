@@ -26,7 +26,7 @@ fn run_waits_for_its_test_whose_result_counts() {
         let keys = format!("seeds = 4\nfaults = ['at 1s power-loss app for 1s']\n{phases}");
         let run = |defect: &str| store("test.toml", defect, &keys, "env.WAIT = '60'");
         run("none").assert_finding("", "");
-        run("items").assert_finding("TEST the test must pass: item is missing", "power-loss app");
+        run("items").assert_finding("the test must pass: item is missing", "power-loss app");
     }
 }
 
@@ -45,7 +45,7 @@ fn search_lists_the_failures_of_a_test_unless_it_must_pass() {
     let summary = fs::read_to_string(listed.folder.join("out/experiment-files/store/summary.json")).unwrap();
     assert!(summary.contains("test_failures") && summary.contains("connection lost"), "{summary}");
     let failed = run("must_pass = true");
-    failed.assert_finding("TEST", "item is missing");
+    failed.assert_finding("the test must pass", "item is missing");
     assert!(!failed.report.contains("limits delays"), "{}", failed.report);
 }
 

@@ -112,6 +112,12 @@ def comment(db: Database, _: str) -> str:
     return '{"id": %s}' % db(f"INSERT INTO users VALUES ('{os.urandom(2).hex()}') RETURNING id")[0]
 
 
+def revise(db: Database, _: str) -> None:
+    """Is correct, but its server draws IDs from a generator that it has seeded before."""
+    db("UPDATE accounts SET code = gen_random_uuid()")
+    db("INSERT INTO users VALUES (gen_random_uuid())")
+
+
 def show(db: Database, _: str) -> str:
     if (code := cache("GET code")) is None:
         (code,) = db("SELECT code FROM accounts")
@@ -141,6 +147,13 @@ def work(db: Database, _: str) -> None:
     for name in db(f"SELECT name FROM jobs LIMIT 1{LOCK}"):
         db(f"INSERT INTO users VALUES ('{name}')")
         db(f"DELETE FROM jobs WHERE name = '{name}'")
+
+
+def sweep(db: Database, _: str) -> None:
+    """Moves all jobs. Unless it is careful, it also deletes those that it has not seen."""
+    for row, name in map(str.split, db("SELECT concat(ctid, ' ', name) FROM jobs")):
+        db(f"INSERT INTO users VALUES ('{name}')")
+        db(f"DELETE FROM jobs WHERE ctid = '{row}' OR {'careful' not in OPTIONS}")
 
 
 def backfill() -> None:
@@ -238,7 +251,7 @@ if "seed" in OPTIONS:
 if "backfill" in OPTIONS:
     _thread.start_new_thread(backfill, ())
 while "worker" in OPTIONS:
-    handle("work")
+    handle("sweep" if "sweep" in OPTIONS else "work")
     time.sleep(0.2 + os.urandom(1)[0] / 2000)
 listener = _socket.socket()
 listener.bind((b"0.0.0.0", 8000))

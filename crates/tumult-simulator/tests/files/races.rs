@@ -5,6 +5,11 @@ use crate::{Ran, changed, run, run_in};
 const SCHEMA: &str = "CREATE TABLE accounts AS SELECT 0 AS balance, now() AS changed, text 'a' AS code; \
     CREATE TABLE doctors AS SELECT unnest(ARRAY['ann', 'bob']) AS name, true AS on_call; \
     CREATE TABLE users (name text, id serial); CREATE TABLE jobs (name text)";
+const LOST_UPDATE: &str = "LOST_EFFECT a race must not lose an update";
+const DOUBLE_SUCCESS: &str = "DUPLICATED only one of two conflicting requests";
+const EXTRA_ROW: &str = "DUPLICATED a race must not add a row";
+const NEW_ERROR: &str = "WRONG_EFFECT a race must not cause a server error";
+const STALE_CACHE: &str = "WRONG_EFFECT a race must not leave a cache stale";
 const SKEW: &str = "duty leave/ann leave/bob";
 
 pub(crate) fn machine(name: &str, options: &str) -> String {
@@ -45,7 +50,7 @@ fn assert_search(paths: &str, options: &str, finding: &str) {
 
 #[test]
 fn lost_update_needs_read_committed() {
-    assert_search("deposit", "", "LOST_UPDATE");
+    assert_search("deposit", "", LOST_UPDATE);
     for twin in ["'repeatable read'", "serializable", "lock", "'repeatable read' retry"] {
         assert_search("deposit", twin, "");
     }
@@ -53,14 +58,14 @@ fn lost_update_needs_read_committed() {
 
 #[test]
 fn write_that_redirects_and_sets_a_cookie_is_raced() {
-    assert_search("deposit", "redirect", "LOST_UPDATE");
+    assert_search("deposit", "redirect", LOST_UPDATE);
     assert_search("deposit", "redirect lock", "");
 }
 
 #[test]
 fn write_skew_needs_less_than_serializable() {
     for (options, finding) in
-        [("", "DOUBLE_SUCCESS"), ("'repeatable read'", "DOUBLE_SUCCESS"), ("serializable", ""), ("lock", "")]
+        [("", DOUBLE_SUCCESS), ("'repeatable read'", DOUBLE_SUCCESS), ("serializable", ""), ("lock", "")]
     {
         assert_search(SKEW, options, finding);
     }
@@ -69,28 +74,29 @@ fn write_skew_needs_less_than_serializable() {
 #[test]
 fn check_then_insert_needs_less_than_serializable() {
     for options in ["", "'repeatable read'"] {
-        assert_search("register/{n}", options, "DOUBLE_SUCCESS");
+        assert_search("register/{n}", options, DOUBLE_SUCCESS);
     }
     for twin in ["serializable", "unique", "serializable retry"] {
         assert_search("register/{n}", twin, "");
     }
-    assert_search("register/{n}", "unique careless", "NEW_ERROR");
+    assert_search("register/{n}", "unique careless", NEW_ERROR);
 }
 
 #[test]
 fn single_statements_overlap_at_their_commit() {
-    search(&file("ensure/{n}", "autocommit")).assert_finding("EXTRA_ROW", "race web with copy at-commit");
+    search(&file("ensure/{n}", "autocommit")).assert_finding(EXTRA_ROW, "race web with copy at-commit");
     assert_search("ensure/{n}", "autocommit unique", "");
 }
 
 #[test]
 fn generated_values_and_repeatable_effects_are_no_findings() {
     search(&file("comment", "autocommit")).assert_finding("", "");
+    assert_search("revise", "autocommit", "");
 }
 
 #[test]
 fn request_for_the_last_seat_is_raced() {
-    for (options, finding) in [("", "DOUBLE_SUCCESS"), ("serializable", "")] {
+    for (options, finding) in [("", DOUBLE_SUCCESS), ("serializable", "")] {
         let text = file(&["book/{n}"; 4].join(" "), options);
         search(&changed(&text, "'POST' }]", "'POST', status = 409 }]")).assert_finding(finding, "with copy");
     }
@@ -98,7 +104,7 @@ fn request_for_the_last_seat_is_raced() {
 
 #[test]
 fn refusal_can_have_the_status_200() {
-    assert_search("redeem/{n}", "polite", "DOUBLE_SUCCESS");
+    assert_search("redeem/{n}", "polite", DOUBLE_SUCCESS);
     assert_search("redeem/{n}", "polite lock", "");
     assert_search("deposit", "polite serializable", "");
 }
@@ -114,13 +120,13 @@ fn log_of_a_conflict_is_only_listed() {
 #[test]
 fn allowed_finding_hides_no_other_one_of_its_race() {
     let allowing = |list: &str| search(&format!("allow = [{list}]\n{}", file("welcome/{n}", "")));
-    allowing("'violations: users'").assert_finding("LOST_UPDATE", "accounts.balance");
+    allowing("'violations: users'").assert_finding(LOST_UPDATE, "accounts.balance");
     allowing("'violations: users', 'violations: balance'").assert_finding("", "");
 }
 
 #[test]
 fn cache_that_is_cleared_before_the_commit_goes_stale() {
-    assert_search("rename/{n} show", "", "STALE_CACHE");
+    assert_search("rename/{n} show", "", STALE_CACHE);
     let after_commit = search(&file("rename/{n} show", "autocommit"));
     after_commit.assert_finding("", "");
     assert!(after_commit.report.contains("unusual-outcomes"), "a slow reader is listed: {}", after_commit.report);
@@ -129,14 +135,21 @@ fn cache_that_is_cleared_before_the_commit_goes_stale() {
 #[test]
 fn two_workers_take_one_job_unless_they_lock_it() {
     let with = |options| search(&(file("order/{n}", "") + &machine("['one', 'two']", options)));
-    with("worker").assert_finding("EXTRA_ROW", "with background");
+    with("worker").assert_finding(EXTRA_ROW, "with background");
     with("worker lock").assert_finding("", "");
+}
+
+#[test]
+fn job_that_arrives_during_a_sweep_is_lost_unless_the_worker_is_careful() {
+    let with = |options| search(&(file("order/{n}", "") + &machine("'worker'", options)));
+    with("worker sweep").assert_finding(LOST_UPDATE, "`users` has");
+    with("worker sweep careful").assert_finding("", "");
 }
 
 #[test]
 fn two_instances_start_together() {
     for options in ["seed", "seed picky"] {
-        search(&file("duty", options)).assert_finding("EXTRA_ROW", "race web with instance");
+        search(&file("duty", options)).assert_finding(EXTRA_ROW, "race web with instance");
     }
     assert_search("duty", "seed lock", "");
     let behind = search(&file("duty", "seed postpone"));
@@ -159,8 +172,7 @@ fn finding_replays_and_its_trigger_makes_a_failure_mode() {
     );
 
     let trigger = found.line("trigger:");
-    let keys =
-        format!("seeds = 2\nfaults = ['{trigger}']\nfailure_mode = {{ id = 'FM_001', symptom = 'DOUBLE_SUCCESS' }}");
+    let keys = format!("seeds = 2\nfaults = ['{trigger}']\nfailure_mode = {{ id = 'FM_001', symptom = 'DUPLICATED' }}");
     for (guard, code) in [("serializable", 0), ("retry", 1)] {
         let text = changed(&file(SKEW, ""), "search = 'races'", &keys);
         let ran = search(&format!("{text}guard.command = 'python3 -S races.py {guard}'"));

@@ -120,7 +120,7 @@ fn run_that_is_too_slow_for_the_limit_gets_a_short_report_that_says_so() {
             "title = 'slow'\nseeds = 1\nmachines = [{{ name = 'idle', command = 'sleep 9' }}]\ntest.command = ['sh', '-c', '{script}']"
         );
         let found = run("slow.toml", text, &[("TUMULT_EXPLAIN", "1ms")]);
-        found.assert_finding("TEST", "REPLAY");
+        found.assert_finding("the test must pass", "REPLAY");
         assert_eq!(found.report.contains("so an explanation needs TUMULT_EXPLAIN="), is_slow, "{}", found.report);
     }
 }

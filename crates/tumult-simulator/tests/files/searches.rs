@@ -160,7 +160,7 @@ fn upgrade_starts_the_new_release() {
     };
     run("upgrade.toml", text("redis-server --protected-mode no --appendonly yes"), &[]).journal(0);
     run("forgetful-upgrade.toml", text("redis-server --protected-mode no"), &[])
-        .assert_fails_with(&["DATA", "upgrade db"]);
+        .assert_fails_with(&["LOST_EFFECT", "upgrade db"]);
 }
 
 #[test]

@@ -41,6 +41,11 @@ fn correct_service_passes_with_a_journal_and_with_a_log() {
 }
 
 #[test]
+fn interrupted_migration_is_found_in_the_schema() {
+    ledger("stepwise", "").assert_finding("PARTIAL_EFFECT", "the schema lacks");
+}
+
+#[test]
 fn backups_and_records_of_starts_are_no_findings() {
     assert_clean(&ledger("wal backup", ""));
 }

@@ -28,7 +28,7 @@ const SCHEMA: &str = "CREATE TABLE marks (at timestamptz, salt real); CREATE TAB
 #[test]
 fn step_that_is_marked_too_early_leaves_another_schema() {
     search("early-mark.toml", &file("MARK; CREATE INDEX ON prices (cents)"))
-        .assert_finding("HALF_STARTED", "lacks `INDEX");
+        .assert_finding("PARTIAL_EFFECT", "lacks `INDEX");
 }
 
 #[test]
@@ -50,9 +50,36 @@ fn new_release_must_leave_the_usual_schema_and_has_its_data_listed() {
         let text = changed(&text, "during = '100ms' }", "during = '1s' }\nfaults = ['at 0s upgrade migrate']");
         search("upgrade-mark.toml", &text)
     };
-    upgrade("MARK; CREATE INDEX ON prices (cents)").assert_finding("HALF_STARTED", "lacks `INDEX");
+    upgrade("MARK; CREATE INDEX ON prices (cents)").assert_finding("PARTIAL_EFFECT", "lacks `INDEX");
     let listed = upgrade("UPDATE prices SET cents = 100 * cents; MARK");
     assert!(listed.code == 0 && listed.report.contains("`50000` instead of `500`"), "{}", listed.report);
     let sound = upgrade("BEGIN; CREATE INDEX ON prices (cents); UPDATE prices SET cents = 100 * cents; MARK; COMMIT");
     assert!(sound.code == 0 && !sound.report.contains("unusual-outcomes"), "{}", sound.report);
+}
+
+#[test]
+fn records_of_a_migration_tool_are_known_by_their_use_and_not_by_their_name() {
+    let attempts = "BEGIN; CREATE INDEX ON prices (cents); MARK; COMMIT";
+    let logged = changed(
+        &file(&format!("INSERT INTO log VALUES (1); {attempts}")),
+        "'INSERT INTO starts",
+        "'SELECT FROM log; INSERT INTO starts",
+    );
+    let listed = search(
+        "tool-log.toml",
+        &changed(&logged, "CREATE TABLE starts", "CREATE TABLE log (n int); CREATE TABLE starts"),
+    );
+    assert!(listed.code == 0 && listed.report.contains("`log` has 2 rows instead of 1"), "{}", listed.report);
+    let named = file("UPDATE prices SET cents = 100 * cents; MARK").replace("prices", "migration_prices");
+    search("tool-name.toml", &named).assert_finding("`migration_prices.cents` is `50000`", "during startup");
+}
+
+#[test]
+fn auto_only_lists_a_command_that_can_never_run_twice() {
+    let auto = |name: &str, text: String| {
+        search(name, &changed(&changed(&text, "INSERT INTO starts VALUES (1); ", ""), "'requests'", "'auto'"))
+    };
+    let installer = auto("installer.toml", changed(&file("CREATE TABLE users ()"), "= 0 AS due", ">= 0 AS due"));
+    assert!(installer.code == 0 && installer.report.contains("migrate can run only once"), "{}", installer.report);
+    auto("migration.toml", file("CREATE TABLE users (); MARK")).assert_finding("migrate cannot start again", "users");
 }

@@ -11,8 +11,7 @@ mod usage;
 mod verdict;
 
 pub use super::exhaust::{
-    CausedFailure, CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE,
-    Retry,
+    CausedFailure, CheckRetries, Control, DisturbedRun, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
 };
 #[cfg(feature = "command")]
 pub use ending::Ending;

@@ -41,10 +41,8 @@ pub(super) use bounds::{Bounds, CompleteBounds};
 pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
 use progress::Progress;
-pub(super) use requests::{Auditor, Comparison, HALF_STARTED, Races, Restarts, Timings, audit, describe_disturbances};
-pub use requests::{
-    CheckRetries, Control, DisturbedRun, FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry,
-};
+pub use requests::{CheckRetries, Control, DisturbedRun, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry};
+pub(super) use requests::{Judge, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::harm::Harm;
+use super::checks::{CHECKS, DUPLICATED, LOST_EFFECT, NO_RECOVERY, WRONG_EFFECT};
 use super::{Finding, Part, Stop};
 use tumult_scenario::fault::FaultKind;
 
@@ -25,18 +25,14 @@ impl Finding {
     /// Returns the failure mode with the same harm and the same kind of trigger, if the catalogue has one.
     pub fn precedent(&self) -> Option<Precedent> {
         // With several faults, the cause is unknown.
-        let (id, name, guard) = match (self.harm(), self.part, self.key.stop, self.fault?) {
-            // A job is also lost if the power loss only leaves its worker waiting for a reply.
-            (Harm::LostWrite, _, Stop::PowerLoss, _)
-            | (Harm::LostJob | Harm::WrongData, Part::CrashPoints, Stop::PowerLoss, _) => {
+        let (id, name, guard) = match (*CHECKS.get(self.harm())?, self.part, self.key.stop, self.fault?) {
+            (LOST_EFFECT, _, Stop::PowerLoss, _) | (WRONG_EFFECT, Part::CrashPoints, Stop::PowerLoss, _) => {
                 ("FM_101", "unsynced acknowledgement", "Sync before the acknowledgement")
             }
-            (Harm::FailedRestart, Part::CrashPoints, ..) => {
-                ("FM_002", "partial write", "Checksummed, atomic log records")
-            }
-            (Harm::Repetition, .., FaultKind::Pause) => ("FM_011", "zombie worker", "Fencing"),
-            (Harm::Repetition, Part::Requests, ..) => ("FM_001", "retry duplication", "Idempotent commit"),
-            (Harm::Outage, .., FaultKind::Surge) => {
+            (NO_RECOVERY, Part::CrashPoints, ..) => ("FM_002", "partial write", "Checksummed, atomic log records"),
+            (DUPLICATED, .., FaultKind::Pause) => ("FM_011", "zombie worker", "Fencing"),
+            (DUPLICATED, Part::Requests, ..) => ("FM_001", "retry duplication", "Idempotent commit"),
+            (NO_RECOVERY, .., FaultKind::Surge) => {
                 ("FM_009", "backpressure collapse", "Admission control, deadlines that go with jobs")
             }
             _ => return None,

@@ -8,17 +8,18 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Key, Standing, Stop, modes};
+use super::{FaultClass, Key, Standing, Stop, modes};
 use crate::search::artifacts::shown;
-use crate::search::former_names::former_review;
+use crate::search::former_names::was_listed_as;
 use crate::search::pins::file_name;
 use crate::search::subject::Subject;
 use tumult_base::{Error, Kind};
 use tumult_journal::input::{self, Limit};
 use tumult_journal::{Lock, atomic_file};
+use tumult_scenario::defect::Defect;
 
-/// The version of the file's format.
-const VERSION: u32 = 1;
+/// The version of the file's format. An entry of version 1 has no `defect` and no `class`, and stays valid.
+const VERSION: u32 = 2;
 /// The end of the file's name.
 pub(in crate::search) const EXTENSION: &str = "findings.json";
 
@@ -51,7 +52,11 @@ struct Stored {
 struct Entry {
     symptom: String,
     #[serde(skip_serializing_if = "Option::is_none")]
+    defect: Option<Defect>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    class: Option<FaultClass>,
     stop: Stop,
     #[serde(skip_serializing_if = "Option::is_none")]
     open: Option<String>,
@@ -61,12 +66,18 @@ struct Entry {
 
 impl Entry {
     fn of(key: &Key) -> Self {
-        let Key { symptom, work, stop } = key.clone();
-        Self { symptom, work, stop, open: None, accepted: None }
+        let Key { symptom, defect, work, class, stop } = key.clone();
+        Self { symptom, defect, work, class, stop, open: None, accepted: None }
     }
 
     fn key(&self) -> Key {
-        Key { symptom: self.symptom.clone(), work: self.work.clone(), stop: self.stop }
+        let Self { symptom, defect, work, class, stop, .. } = self.clone();
+        Key { symptom, defect, work, class, stop }
+    }
+
+    fn hides(&self, key: &Key) -> bool {
+        let own = self.key();
+        own.covers(key) && !own.is_much_smaller_than(key) || own.stop <= key.stop && was_listed_as(key, &own.symptom)
     }
 
     /// Returns `None` if the entry is invalid.
@@ -118,7 +129,7 @@ impl Known {
 
     /// Returns whether the test from which a failure mode was kept knows a finding.
     pub(in crate::search) fn is_inherited(&self, key: &Key) -> bool {
-        self.inherited.iter().any(|entry| entry.key().covers(key))
+        self.inherited.iter().any(|entry| entry.hides(key))
     }
 
     /// Returns the path of the file.
@@ -128,14 +139,16 @@ impl Known {
 
     /// Returns the standing of a finding, if it is known.
     pub fn standing_of(&self, key: &Key) -> Option<Standing> {
-        let former = former_review(&key.symptom).map(|symptom| Key { symptom, work: None, stop: key.stop });
-        self.entries.iter().find(|entry| former.iter().chain([key]).any(|key| entry.key().covers(key)))?.standing()
+        self.entries.iter().find(|entry| entry.hides(key))?.standing()
     }
 
     /// Says why a finding is new although the file has an entry for it.
     pub(super) fn why_new(&self, key: &Key) -> Option<String> {
         if let Some(id) = self.lapsed.iter().find(|entry| entry.key().covers(key)).and_then(|it| it.open.as_ref()) {
             return Some(format!("it was kept as {id}, which is no longer an open failure mode"));
+        }
+        if let Some(smaller) = self.entries.iter().find(|entry| entry.key().covers(key)) {
+            return Some(format!("it was {} only for a much smaller loss than in this search", smaller.standing()?));
         }
         let harsher = self.entries.iter().find(|entry| Key { stop: key.stop, ..entry.key() }.covers(key))?;
         Some(format!("it was {} only for a harsher way to stop a machine than in this run", harsher.standing()?))
@@ -160,8 +173,8 @@ impl Known {
     fn write(&mut self, entry: Entry) -> Result<(), Error> {
         // Another process may have added an entry since the file was read.
         let _lock = Lock::acquire(&self.path)?;
-        let mut findings = Self::read_file(self.path.clone())?.entries;
-        match findings.iter_mut().find(|earlier| earlier.key() == entry.key()) {
+        let (key, mut findings) = (entry.key(), Self::read_file(self.path.clone())?.entries);
+        match findings.iter_mut().find(|earlier| earlier.key().covers(&key) && key.covers(&earlier.key())) {
             Some(earlier) => *earlier = entry,
             None => findings.push(entry),
         }
@@ -195,8 +208,8 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
     }
     // Another version may have any other keys.
     let Version { version } = serde_json::from_str(text).map_err(invalid)?;
-    if let Some(other) = version.filter(|it| *it != u64::from(VERSION)) {
-        return Err(format!("it has version {other}, but this tumult reads version {VERSION}; update tumult"));
+    if let Some(other) = version.filter(|version| !(1..=u64::from(VERSION)).contains(version)) {
+        return Err(format!("it has version {other}, but this tumult reads versions 1 to {VERSION}; update tumult"));
     }
     let Stored { findings, .. } = serde_json::from_str(text).map_err(invalid)?;
     match findings.iter().find(|entry| entry.standing().is_none()) {

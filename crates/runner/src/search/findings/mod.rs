@@ -2,10 +2,12 @@
 //!
 //! `text` lists it for a terminal and `page` for a browser, ordered by `harm` and with the guards that the `catalogue`
 //! suggests. `publish` ends a search with both. `known` has the findings for which a search no longer fails, some of them as
-//! open failure `modes`.
+//! open failure `modes`. They are recognized by their `key`, and `checks` has the IDs and the titles of the built-in ones.
 
 mod catalogue;
+pub mod checks;
 mod harm;
+mod key;
 mod known;
 mod modes;
 mod page;
@@ -14,8 +16,8 @@ mod text;
 
 use serde::{Deserialize, Serialize};
 
-use super::handles::Handle;
 pub use catalogue::Precedent;
+pub use key::{FaultClass, Key};
 pub(super) use known::EXTENSION;
 pub use known::Known;
 pub use modes::{MODES_OF_FILES, Modes};
@@ -95,29 +97,6 @@ pub struct Coverage {
     pub failed: u64,
 }
 
-/// The facts by which a failure mode is recognized, also after unrelated changes to the code.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Key {
-    /// The failure, without values, times and source lines.
-    pub symptom: String,
-    /// The work that the fault has disturbed; `None` if it hits a whole machine, or if the symptom names the cause.
-    pub work: Option<String>,
-    /// The mildest way to stop a machine with which it has occurred.
-    pub stop: Stop,
-}
-
-impl Key {
-    /// Returns whether the `other` finding is this one, perhaps under a harsher or a less specific fault.
-    pub fn covers(&self, other: &Self) -> bool {
-        self.symptom == other.symptom && (other.work.is_none() || self.work == other.work) && self.stop <= other.stop
-    }
-
-    /// Returns the short name of this finding of a `test`.
-    pub fn id(&self, test: &str) -> String {
-        Handle::name_of(&format!("{test}\n{}\n{}", self.symptom, self.work.as_deref().unwrap_or_default()))
-    }
-}
-
 /// The effect of a finding on the verdict, from the most to the least urgent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -177,16 +156,24 @@ impl Finding {
     pub fn rank(&self) -> impl Ord + use<> {
         (self.standing.clone(), self.harm(), self.key.stop, self.id.clone())
     }
+
+    /// Returns whether the `other` one needs no entry of its own in a list. A known finding does not stand for a larger one.
+    pub(in crate::search) fn covers(&self, other: &Self) -> bool {
+        self.key.covers(&other.key) && (other.standing.is_known() || !self.standing.is_known())
+    }
 }
 
 impl Findings {
     /// Adds a finding, or counts its runs for one that covers it. It replaces those that it covers itself.
     pub fn add(&mut self, mut finding: Finding) {
-        if let Some(known) = self.list.iter_mut().find(|known| known.key.covers(&finding.key)) {
+        if let Some(known) = self.list.iter_mut().find(|known| known.covers(&finding)) {
+            known.key.grow_to(&finding.key);
             known.runs = known.runs.saturating_add(finding.runs);
             return;
         }
-        for covered in self.list.extract_if(.., |other| finding.key.covers(&other.key)) {
+        let covered: Vec<Finding> = self.list.extract_if(.., |other| finding.covers(other)).collect();
+        for covered in covered {
+            finding.key.grow_to(&covered.key);
             finding.runs = finding.runs.saturating_add(covered.runs);
         }
         self.list.push(finding);

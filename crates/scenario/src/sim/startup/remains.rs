@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::data::{Dumps, Scope};
-use crate::sim::Sim;
-use tumult_base::Time;
+use crate::fault::{PlannedFault, What, When};
+use crate::sim::{RunOutcome, START_UP_CYCLE, Sim};
 use tumult_base::judge::Obligation;
+use tumult_base::{Time, VecSet};
 use tumult_runtime::runtime::Cause;
 
 /// The starts after which the data can be read.
@@ -28,6 +29,37 @@ pub struct DataAfterStart {
     pub dumps: Dumps,
 }
 
+impl DataAfterStart {
+    /// Returns the files that hold data, each with its machine.
+    pub fn files(&self) -> VecSet<(u32, String)> {
+        let readable = self.dumps.iter().filter_map(|(machine, dump)| Some((*machine, dump.as_ref().ok()?)));
+        readable.flat_map(|(machine, data)| data.files.iter().map(move |file| (machine, file.clone()))).collect()
+    }
+
+    /// Removes the data of all files but the `usual` ones. The others are backups and leftovers, which do no harm.
+    pub fn retain_files(&mut self, usual: &VecSet<(u32, String)>) {
+        for (machine, file) in self.files().difference(usual) {
+            let (Some(Ok(data)), prefix) = (self.dumps.get_mut(machine), format!("{file}:")) else { continue };
+            data.rows.retain(|row| !row.collection.starts_with(&prefix));
+            data.schema.retain(|line| !line.starts_with(&prefix));
+        }
+    }
+
+    /// Returns a fault for each machine with such files, which repeats its start just before it is ready in a `run`.
+    pub fn second_starts(&self, run: &RunOutcome) -> Vec<PlannedFault> {
+        let files = self.files();
+        let starts =
+            run.listing.starts.iter().filter(|(process, _)| files.iter().any(|(machine, _)| machine == process));
+        let cycle = |(process, ready): &(u32, Time)| PlannedFault {
+            id: START_UP_CYCLE.into(),
+            when: When::At(Time::from_nanos(ready.as_nanos().saturating_sub(1))),
+            what: What::PowerCycle(run.process_names[*process as usize].clone(), vec![]),
+            lasts: None,
+        };
+        starts.map(cycle).collect()
+    }
+}
+
 impl Sim {
     /// Reads the data after a start that `was_interrupted`. A run that only serves as its reference ends then.
     pub(super) fn read_remains(&mut self, kind: StartKind, was_interrupted: bool) {
@@ -37,9 +69,7 @@ impl Sim {
         if !is_wanted || self.has_failed() || self.startup.remains.as_ref().is_some_and(|it| it.kind == kind) {
             return;
         }
-        // A second start can leave backups and records in files, for which the references have no counterpart.
-        let servers: Vec<u32> = self.extras.readers.servers().collect();
-        let dumps = self.read_data(|server| servers.contains(&server), Scope::WithSchema);
+        let dumps = self.read_data(|_| true, Scope::WithSchema);
         if dumps.is_empty() {
             self.run.with_ledger(|ledger| ledger.meet(Obligation::Omissions, "the data after an interrupted start", 1));
         }

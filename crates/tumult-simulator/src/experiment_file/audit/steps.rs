@@ -19,6 +19,7 @@ pub(super) fn of(client: &Client) -> Vec<Step> {
             earlier => format!("{} ({})", names[index], earlier + 1),
         },
         is_read: request.is_read(),
+        status: request.status,
         redirects: false,
         is_specific: request
             .texts()

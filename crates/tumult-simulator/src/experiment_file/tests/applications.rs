@@ -27,7 +27,7 @@ fn mistakes_name_their_key_and_their_fix() {
         ("method =", "attempts = 2, method =", "under a different ID"),
         ("effects.sql", "effects.expect = '(.)'\neffects.sql", "it would see only one row"),
         ("order_id FROM jobs\"", "count(*) FROM jobs\"\nmin = 0", "a count is never below this"),
-        ("INV_001", "LOST", "invalid ID `LOST`: a built-in check has it"),
+        ("INV_001", "DUPLICATED", "invalid ID `DUPLICATED`: a built-in check has it"),
         ("INV_001", "no oversell", "invalid ID `no oversell`"),
         ("servers = [", "servers = [{ name = 'b', kind = 'mariadb' }, ", "name one with `server`"),
         ("restart = \"always\"", "restart_delay = '1s'", "add `restart`"),

@@ -108,11 +108,10 @@ impl Search {
         let crash_states = audit.map(|_| crashes::STATES);
         let search = SearchOptions { skips_random_faults: true, crash_states, ..config.search.clone() };
         let run = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
-        runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &run));
-        if let Some(auditor) = &runner.auditor {
+        if let Some(judge) = &runner.judge {
             let mut omissions = Ledger::default();
-            config.search.timing = runner.timings.of_undisturbed(runner, (&config, &run), &mut omissions);
-            let mut evidence = auditor.remember(runner, &config, &run);
+            config.search.timing = judge.timings.of_undisturbed(runner, (&config, &run), &mut omissions);
+            let mut evidence = judge.remember(runner, &config, &run);
             evidence.add(omissions);
             self.state.ledger().add(evidence);
         }
@@ -154,7 +153,7 @@ impl Auto<'_> {
         for earlier in findings {
             let case = Case::of_finding(&earlier, &self.runner.config);
             let mut trial = self.judge(&case, self.runner.run_one(&case.config, false, Padding::NONE));
-            trial.findings.retain(|finding| finding.key.symptom == earlier.key.symptom);
+            trial.findings.retain(|finding| finding.id == earlier.id);
             for finding in &mut trial.findings {
                 finding.runs = earlier.runs;
             }
@@ -183,10 +182,10 @@ impl Auto<'_> {
 
     fn add_findings(&mut self, case: &Case, Trial { run, findings }: Trial) {
         let (config, mut run) = (run.config.clone(), Some(run));
-        for mut finding in findings {
+        for (index, mut finding) in findings.into_iter().enumerate() {
             if finding.standing == Standing::New && !self.has_seen(&finding) {
                 let config = config.as_deref().expect("a failing run keeps its settings");
-                let (explained, report) = self.explain(case, finding, (config, &mut run));
+                let (explained, report) = self.explain(case, finding, (config, run.take_if(|_| index == 0)));
                 finding = explained;
                 if let Some(report) = report {
                     self.search.state.announce(format!("finding {}: {}", finding.id, finding.sentence));
@@ -199,7 +198,7 @@ impl Auto<'_> {
     }
 
     fn has_seen(&self, finding: &Finding) -> bool {
-        self.findings.list.iter().any(|earlier| earlier.key.covers(&finding.key))
+        self.findings.list.iter().any(|earlier| earlier.covers(finding))
     }
 
     fn worst(&self) -> Option<&Finding> {

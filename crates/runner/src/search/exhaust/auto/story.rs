@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::trial::symptom_of;
+use super::trial::{defect_of, symptom_of};
 use super::{Auto, Case};
 use crate::search::builder::Search;
-use crate::search::findings::{Finding, Part};
+use crate::search::findings::{Finding, Key, Part, Standing};
 use crate::search::found::Failed;
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
@@ -13,7 +13,7 @@ use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
 use crate::search::token::Token;
 use tumult_kernel::disk::merged;
-use tumult_runtime::runtime::FailureInternals as _;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
@@ -25,25 +25,29 @@ const FOLDER: &str = "findings";
 
 impl Auto<'_> {
     /// Returns the finding with its story, and its report. The bug that a failure mode expects needs neither.
-    /// If the finding is the main failure of its `run`, the report takes that run.
+    /// The report takes the `run` of the case, if the finding is its main failure.
     pub(super) fn explain(
         &self,
         case: &Case,
         finding: Finding,
-        (config, run): (&SimConfig, &mut Option<RunDigest>),
+        (config, run): (&SimConfig, Option<RunDigest>),
     ) -> (Finding, Option<Box<Failed>>) {
         let (search, runs) = (self.search, finding.runs);
         if search.symptoms.is_some() {
             return (finding, None);
         }
-        let symptom = &finding.key.symptom;
-        let runner = Runner { wanted: Some(symptom.clone()), ..self.runner.without_stopping(self.runner.deadline) };
+        let runner =
+            Runner { wanted: finding.key.defect.clone(), ..self.runner.without_stopping(self.runner.deadline) };
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
-        let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, symptom) {
+        let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, &finding.key) {
             let failure = run.failure.as_ref().expect("it has the symptom");
-            (Finding { runs, ..self.of_failure(&case, &run, failure) }, alone.digest(0, &case.config, run))
+            let mut smaller = self.of_failure(&case, &run, failure);
+            smaller.key.grow_to(&finding.key);
+            let standing = search.known.standing_of(&smaller.key).unwrap_or(Standing::New);
+            (Finding { standing, runs, ..smaller }, alone.digest(0, &case.config, run))
         } else {
-            let own = run.take_if(|run| run.failure.as_deref().is_some_and(|main| symptom_of(main) == *symptom));
+            let own =
+                run.filter(|run| run.failure.as_deref().is_some_and(|main| symptom_of(main) == finding.key.symptom));
             (finding, own.unwrap_or_else(|| alone.digest(0, config, runner.run_one(config, false, Padding::NONE))))
         };
         let folder = search
@@ -63,8 +67,8 @@ impl Auto<'_> {
         (Finding { token: failed.token.clone(), replay, page, ..finding }, Some(failed))
     }
 
-    /// Returns a run with the same `symptom` as that of `config`, but with fewer random faults or a smaller loss.
-    fn shrunk(runner: &Runner<'_>, case: &Case, config: &SimConfig, symptom: &str) -> Option<(Case, RunOutcome)> {
+    /// Returns a run with the same failure as that of `config`, but with fewer random faults or a smaller loss.
+    fn shrunk(runner: &Runner<'_>, case: &Case, config: &SimConfig, key: &Key) -> Option<(Case, RunOutcome)> {
         let (faults, mut left): (Vec<PlannedFault>, _) = (case.faults().cloned().collect(), 0..RUNS_MAX);
         let run_with = |kept: &[PlannedFault], audit: Option<Audit>| {
             let mut case = case.clone();
@@ -77,7 +81,11 @@ impl Auto<'_> {
                 case.condition = crash.condition(lost);
             }
             let run = runner.run_one(&case.config, false, Padding::NONE);
-            run.failure.as_ref().is_some_and(|failure| symptom_of(failure) == symptom).then_some((case, run))
+            let is_same = |failure: &Failure| match (&key.defect, defect_of(&run, failure)) {
+                (Some(wanted), found) => found.is_some_and(|found| wanted.covers(&found)),
+                (None, _) => symptom_of(failure) == key.symptom,
+            };
+            run.failure.as_ref().is_some_and(is_same).then_some((case, run))
         };
         let mut fails = |kept: &[PlannedFault]| {
             !kept.is_empty() && left.next().and_then(|_| run_with(kept, case.config.search.audit)).is_some()

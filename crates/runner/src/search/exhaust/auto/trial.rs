@@ -4,32 +4,33 @@ use super::case::stop_of;
 use super::{Auto, Case};
 use crate::search::State;
 use crate::search::census::headline;
-use crate::search::exhaust::FAILED_TEST;
-use crate::search::exhaust::audit::{NO_RECOVERY, NO_RESTART};
 use crate::search::exhaust::caused_failure::trigger_of;
-use crate::search::findings::{Finding, Key, Part, Standing};
+use crate::search::findings::checks::NO_RECOVERY;
+use crate::search::findings::{FaultClass, Finding, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::token::Token;
 use crate::secrets::{masked, masked_value};
 use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::plain_checks::{self, FAILED_TEST, UNPLANNED};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
+use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::FaultKind;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
 
-/// The warnings of a single run that are listed for review, with their triggers.
-const REVIEWED: [Obligation; 6] = [
-    Obligation::Outcome,
-    Obligation::Retry,
-    Obligation::Server,
-    Obligation::Task,
-    Obligation::Search,
-    Obligation::Sample,
+/// The warnings of a single run that are listed for review, each with the start of its symptom in known findings.
+const REVIEWED: [(Obligation, &str); 6] = [
+    (Obligation::Outcome, "Outcome"),
+    (Obligation::Retry, "Retry"),
+    (Obligation::Server, "Server"),
+    (Obligation::Task, "Task"),
+    (Obligation::Search, "Search"),
+    (Obligation::Sample, "Sample"),
 ];
 
 /// The checks that stand for any failure of a plain test, and for any crash in an experiment file.
-const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, "PLAN"];
+const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, UNPLANNED.0];
 
 pub(super) struct Trial {
     pub(super) run: RunDigest,
@@ -40,7 +41,7 @@ pub(super) struct Trial {
 impl Auto<'_> {
     /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
     pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
-        let is_suspicion = !run.listing.observations.findings.is_empty()
+        let is_suspicion = run.listing.observations.findings.iter().any(|(_, defect)| may_pass_with_time(defect))
             || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some();
         let findings = self.findings_of(case, &mut run);
         if is_suspicion
@@ -57,9 +58,11 @@ impl Auto<'_> {
     fn findings_of(&self, case: &Case, run: &mut RunOutcome) -> Vec<Finding> {
         let mut warnings = vec![];
         // A failure mode lists nothing, so a run that could not be checked must keep its effect on the verdict.
-        for obligation in REVIEWED.into_iter().filter(|it| self.search.bug.is_none() || *it != Obligation::Search) {
+        let is_listed =
+            |(obligation, _): &(Obligation, _)| self.search.bug.is_none() || *obligation != Obligation::Search;
+        for (obligation, name) in REVIEWED.into_iter().filter(is_listed) {
             let misses = run.ledger.take_misses(obligation).into_iter();
-            warnings.extend(misses.map(|(subject, text)| (format!("{obligation:?}: {subject}"), text)));
+            warnings.extend(misses.map(|(subject, text)| (format!("{name}: {subject}"), text)));
         }
         if run.listing.observations.is_over_budget && case.faults().next().is_some() {
             self.search.state.ledger().meet(Obligation::Omissions, "faults beyond the budget", 1);
@@ -68,10 +71,10 @@ impl Auto<'_> {
         if run.failure.is_none() && self.search.bug.is_none() {
             return warnings.iter().map(|(subject, text)| self.of_warning(case, run, subject, text)).collect();
         }
-        let several = &run.listing.observations.findings;
-        let failures = if several.is_empty() { run.failure.as_slice() } else { several };
+        let found = run.listing.observations.findings.iter().map(|(failure, _)| failure);
+        let failures = run.failure.iter().chain(found.filter(|other| Some(*other) != run.failure.as_ref()));
         let (wanted, others): (Vec<&Failure>, Vec<&Failure>) =
-            failures.iter().partition(|failure| self.search.bug.is_none_or(|bug| bug.match_failure(failure)));
+            failures.partition(|failure| self.search.bug.is_none_or(|bug| bug.match_failure(failure)));
         for failure in others.into_iter().filter(|_| wanted.is_empty()) {
             if !self.search.known.is_inherited(&self.of_failure(case, run, failure).key) {
                 self.record_other_failure(failure);
@@ -99,13 +102,17 @@ impl Auto<'_> {
             );
         }
         // Different bugs violate one invariant, but rarely end in the same crash or outage.
-        let is_ambiguous =
-            failure.invariant().is_some_and(|id| ![NO_RESTART, NO_RECOVERY].contains(&id) && !CATCH_ALLS.contains(&id));
+        let defect = defect_of(run, failure);
+        let is_ambiguous = failure.invariant().is_some_and(|id| !CATCH_ALLS.contains(&id))
+            && defect.as_ref().is_none_or(|defect| !matches!(defect.sign, Sign::Down | Sign::Outage));
         let (check, text) = match &failure.cause {
-            Cause::NotReady { what, said } => (Some(NO_RESTART), format!("{NO_RESTART} {what}\n{said}")),
+            Cause::NotReady { what, said } => (Some(NO_RECOVERY), format!("{NO_RECOVERY} {what}\n{said}")),
+            Cause::Violation { id, title, .. } if plain_checks::ALL.contains(&(id, title)) => {
+                (None, failure.to_string())
+            }
             _ => (failure.invariant(), failure.to_string()),
         };
-        let finding = self.finding(case, run, (&symptom_of(failure), is_ambiguous), &text, Standing::New);
+        let finding = self.finding(case, run, (&symptom_of(failure), defect, is_ambiguous), &text, Standing::New);
         Finding { check: check.map(str::to_owned), ..finding }
     }
 
@@ -116,7 +123,7 @@ impl Auto<'_> {
         } else {
             masked(subject).replace(|c: char| c.is_ascii_digit(), "")
         };
-        self.finding(case, run, (&symptom, is_race), text, Standing::Review)
+        self.finding(case, run, (&symptom, None, is_race), text, Standing::Review)
     }
 
     /// Returns a finding with this `text`. If its symptom `is_ambiguous`, the disturbed work is a part of its identity.
@@ -124,14 +131,16 @@ impl Auto<'_> {
         &self,
         case: &Case,
         run: &RunOutcome,
-        (symptom, is_ambiguous): (&str, bool),
+        (symptom, defect, is_ambiguous): (&str, Option<Defect>, bool),
         text: &str,
         standing: Standing,
     ) -> Finding {
         let (subject, plan) = (&self.search.subject, case.config.plan.as_ref().unwrap_or(&run.plan));
         let faults = || plan.iter().filter(|fault| fault.is_searched() || case.part == Part::Seeds);
         let work = (is_ambiguous && case.is_aimed()).then(|| masked(&case.work));
-        let key = Key { symptom: symptom.into(), work, stop: faults().map(stop_of).max().unwrap_or_default() };
+        let class = FaultClass::of(faults().map(|fault| fault.what.kind()));
+        let key =
+            Key { symptom: symptom.into(), defect, work, class, stop: faults().map(stop_of).max().unwrap_or_default() };
         let token = Token::of(&subject.id, &case.config);
         let mut lines = text.lines().map(|line| line.trim().to_owned());
         Finding {
@@ -151,6 +160,17 @@ impl Auto<'_> {
             page: None,
         }
     }
+}
+
+/// Returns whether more time for the recovery can remove a defect. The others are decided during their fault.
+const fn may_pass_with_time(defect: &Defect) -> bool {
+    !matches!(defect.sign, Sign::HalfStarted | Sign::RepeatedRetry | Sign::OpenTransaction)
+}
+
+/// Returns the facts about a failure of a run, if a built-in check has found it.
+pub(super) fn defect_of(run: &RunOutcome, failure: &Failure) -> Option<Defect> {
+    let (_, defect) = run.listing.observations.findings.iter().find(|(found, _)| found == failure)?;
+    Some(masked_value(defect).into_owned())
 }
 
 /// Returns the part of a failure's text that identifies its bug.

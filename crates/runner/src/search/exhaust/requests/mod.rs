@@ -2,31 +2,32 @@
 //! suspension points, and continues after a failure.
 //!
 //! `distinct` finds a request of each `shape` within the `focus`. `disturbances` and `series` have the faults for it, which
-//! `order` sorts. `causes` lists the findings, and `cause_lines` describes one. An ordinary test does not expect faults, so a
-//! `comparison` with the undisturbed run adds to its own verdict. The command supplies the check of its `retries`.
+//! `order` sorts. `causes` lists the findings, and `cause_lines` describes one. The search of `races` starts from the
+//! same requests, and `auto` adds the faults of `operations`.
 //!
-//! The search of `races` starts from the same requests. It compares the `state` of the servers with that of `references`, and
-//! so does the check of the `remains` of an interrupted start. The search `auto` adds the faults of `operations`, and the `audit`.
+//! The `judge` has the oracle compare what a run has `observed` with its `references`. These come from the `audit` of a workload,
+//! from `starts`, from `races`, and from the `test_runs` of a plain test, whose `retries` the command inspects.
 
-pub(in crate::search) mod audit;
+pub(super) mod audit;
 mod cause_lines;
 mod causes;
-#[cfg_attr(not(feature = "command"), path = "no_comparison.rs")]
-mod comparison;
+mod contrast;
 mod distinct;
 mod disturbances;
 mod focus;
+mod judge;
+mod observed;
 mod operations;
 mod order;
 mod plain_test;
 mod races;
 mod references;
-mod remains;
 mod retries;
-mod revision;
 mod series;
 mod shape;
-mod state;
+mod starts;
+#[cfg_attr(not(feature = "command"), path = "no_test_runs.rs")]
+mod test_runs;
 mod timing;
 
 use std::time::Instant;
@@ -39,20 +40,16 @@ use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-pub(in crate::search) use audit::Auditor;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
-pub(in crate::search) use comparison::Comparison;
 use distinct::{Request, Requests, is_starting};
 pub(super) use disturbances::Oracle;
 use disturbances::{Disturbance, LONG, Place, add_fault, at_requests, at_suspensions};
 pub(super) use focus::Focus;
-pub use plain_test::{FAILED_TEST, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
-pub(in crate::search) use races::Races;
-pub(in crate::search) use remains::{HALF_STARTED, Restarts};
+pub(in crate::search) use judge::Judge;
+pub use plain_test::{PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
 pub use retries::{CheckRetries, Control, DisturbedRun, Retry};
 use shape::{Shape, main_message};
-pub(in crate::search) use timing::Timings;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
@@ -114,7 +111,7 @@ impl Search {
         let mut config = self.plain_settings(runner);
         config.search.lists_requests = true;
         let first = runner.run_one(&config, false, Padding::NONE);
-        runner.comparison.as_ref().inspect(|comparison| comparison.remember(&config, &first));
+        runner.judge.as_ref().inspect(|judge| judge.remember_test(&config, &first));
         let (requests, ready_at) = (Requests::of(&first), first.executables.ready_at);
         let (mut places, extent) = self.first_places(&requests, oracle);
         let usual: VecSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();

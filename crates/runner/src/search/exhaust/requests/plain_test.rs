@@ -3,13 +3,11 @@
 use std::sync::OnceLock;
 
 use super::retries::CheckRetries;
-use crate::search::former_names::RETRY;
+use crate::search::findings::checks::DUPLICATED;
 use crate::search::main_loop::RunDigest;
+use tumult_runtime::runtime::plain_checks::FAILED_TEST;
 use tumult_runtime::runtime::plain_test::TestFailure;
 use tumult_runtime::runtime::{Cause, Failure};
-
-/// The ID and the title of the failure of a test that has not panicked.
-pub const FAILED_TEST: (&str, &str) = ("TEST", "the test must pass");
 
 /// Describes the part that a run has left out if its suite has ended early.
 pub const REST_OF_SUITE: &str = "the rest of the suite, once a test has passed after the fault";
@@ -28,8 +26,9 @@ pub struct PlainTestSettings {
     pub has_deployment: bool,
 }
 
+/// Returns whether a client has repeated a write. The checks of jobs name no process.
 pub(super) fn is_duplicate(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Violation { id, title, .. } if (id, title) == RETRY)
+    failure.invariant() == Some(DUPLICATED) && failure.process.is_some()
 }
 
 /// Returns the failure of a test, if a run has failed by nothing else.

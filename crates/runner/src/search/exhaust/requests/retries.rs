@@ -20,6 +20,10 @@ pub struct DisturbedRun<'a> {
     pub without_request: &'a dyn Fn() -> Option<Control>,
     /// Repeats the run up to an inspection.
     pub inspect: &'a dyn Fn(Inspection) -> Listing,
+    /// Returns the requests of an undisturbed run with another seed and another date.
+    pub varied: &'a dyn Fn() -> Vec<Exchange>,
+    /// Repeats that run up to an inspection.
+    pub inspect_varied: &'a dyn Fn(Inspection) -> Listing,
 }
 
 /// The run in which the server has never got the disturbed request.

@@ -26,6 +26,7 @@ pub(super) use outcome::{read, write};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::search) struct RunRequest {
     seed: Seed,
+    epoch_ns: i64,
     pub(in crate::search) record: bool,
     pub(in crate::search) padding: Padding,
     schedule: String,
@@ -60,6 +61,7 @@ impl RunRequest {
         let log = config.log.as_ref().map(ToString::to_string);
         Self {
             seed,
+            epoch_ns: config.epoch_ns,
             record,
             padding,
             schedule,
@@ -99,6 +101,7 @@ impl RunRequest {
         let log = self.log.as_ref().map(|filter| filter.parse()).transpose()?;
         Ok(SimConfig {
             seed: self.seed,
+            epoch_ns: self.epoch_ns,
             log,
             schedule,
             plan: self.plan.clone(),

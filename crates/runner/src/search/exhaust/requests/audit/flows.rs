@@ -29,7 +29,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         passes.get_or_default((request.sender, words)).push(pass);
     }
     let flow = |((client, words), passes): ((u32, String), _)| {
-        let step = Step { is_read: is_read(&words), words, is_specific: false, redirects: false };
+        let step = Step { is_read: is_read(&words), words, is_specific: false, status: None, redirects: false };
         Flow { client, steps: vec![step], passes, ..Flow::default() }
     };
     passes.into_iter().map(flow).collect()
@@ -41,7 +41,7 @@ pub(super) fn counterpart<'a>(flow: &Flow, others: &'a [Flow]) -> Option<&'a Flo
 }
 
 /// Describes a request without its values, as in `POST /orders/*`. Returns `None` if it is unreadable.
-pub(super) fn name_of(request: &Exchange) -> Option<String> {
+pub(in super::super) fn name_of(request: &Exchange) -> Option<String> {
     let main = main_message(request)?;
     if !request.is_http {
         return Some(outline(main, WORDS));
@@ -53,25 +53,26 @@ pub(super) fn name_of(request: &Exchange) -> Option<String> {
 }
 
 /// Returns whether the request with this name only asks for data.
-pub(super) fn is_read(name: &str) -> bool {
+pub(in super::super) fn is_read(name: &str) -> bool {
     name.split(' ').next().is_some_and(|verb| SAFE_METHODS.contains(&verb) || verb.eq_ignore_ascii_case("SELECT"))
 }
 
 /// Returns a number that a request shares with its retries.
-pub(super) fn identity_of(request: &Exchange) -> u64 {
+pub(in super::super) fn identity_of(request: &Exchange) -> u64 {
     let mut texts: Vec<&String> = request.operations().flat_map(|operation| &operation.parts).collect();
     texts.extend(main_message(request).map(|main| &main.text).filter(|_| texts.is_empty()));
     stable_hash(format!("{texts:?}").as_bytes())
 }
 
 /// Returns the status of the reply to a request of HTTP.
-pub(super) fn status_of(request: &Exchange) -> Option<u16> {
+pub(in super::super) fn status_of(request: &Exchange) -> Option<u16> {
     let reply = main_reply(request).filter(|_| request.is_http)?;
-    status(reply.text.as_bytes()).or_else(|| reply.text.get(..3)?.parse().ok())
+    // Without the decoders, the text of a reply is its first line.
+    reply.status.or_else(|| status(reply.text.as_bytes()))
 }
 
 /// Returns the kind of the reply to a request. In an unknown protocol, only `ok` is known to be a success.
-pub(super) fn answer_to(request: &Exchange) -> Answer {
+pub(in super::super) fn answer_to(request: &Exchange) -> Answer {
     let Some(reply) = main_reply(request) else { return Answer::Error };
     match status_of(request) {
         Some(..400) => Answer::Expected,

@@ -1,94 +1,87 @@
-//! [`Auditor`]: the checks that need no declaration. They compare a disturbed run with fault-free ones.
+//! The checks of a workload that need no declaration. They compare a disturbed run with fault-free ones.
 //!
 //! The evidence comes from the `flows` of the clients. `recovery` checks that machines start and flows work again. If the
-//! clients can `replay` a schedule, the oracle then judges what a run has `observed`, and `wording` describes the result.
-//! For other clients, only the totals of their `effects` are known.
-//!
-//! *Must never* expect anything that does not hold without faults.
+//! clients can `replay` the schedules of a `history`, the oracle gets these references, and otherwise only the `whole` undisturbed
+//! run. `wording` and `statements` describe the result.
 
-mod effects;
 pub(in crate::search::exhaust) mod flows;
-mod observed;
+mod history;
 mod recovery;
 mod replay;
-mod tallies;
+mod statements;
+mod whole;
 mod wording;
 
 use std::sync::Arc;
 
-use super::references::{References, run_plainly, unrecorded};
-use super::revision::fails_for;
-use crate::search::former_names::DUPLICATED;
+use super::judge::{Anomaly, Judge, record};
+use super::observed::{gaps, observation};
+use super::references::{run_plainly, unrecorded};
 use crate::search::runner::Runner;
-use crate::secrets::masked_value;
-use effects::Laws;
-use replay::Replays;
+pub(super) use replay::Replays;
+use statements::Statements;
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_base::{OrderBy, VecSet};
-use tumult_oracle::{Rigour, Schedule, Source};
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, intern_str};
+use tumult_base::{Time, VecMap, VecSet};
+use tumult_oracle::{Observation, Rigour, Schedule, Source};
 use tumult_scenario::audit::{Audit, Flow};
+use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 use wording::Wording;
 
-pub(in crate::search) const NO_RESTART: &str = "NO_RESTART";
-pub(in crate::search) const NO_RECOVERY: &str = "NO_RECOVERY";
-pub(in crate::search) const LOST_EFFECT: &str = "LOST_EFFECT";
-pub(in crate::search) const WRONG_EFFECT: &str = "WRONG_EFFECT";
-pub(in crate::search) const PARTIAL_EFFECT: &str = "PARTIAL_EFFECT";
-/// The IDs of all checks, the gravest first.
-const CHECKS: [&str; 6] = [NO_RESTART, NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, DUPLICATED];
-/// The start of the title of `DUPLICATED` for a row or a call.
-const REPETITION: &str = "one request repeats its";
-
 const NO_PROFILE: &str = "the data was not compared, because a flow fails in a short run without faults; let each pass work without earlier ones";
-
-/// A difference from the fault-free runs.
-#[derive(Debug)]
-struct Anomaly {
-    id: &'static str,
-    /// The same for all runs with this anomaly. Known findings are recognized by it, so it must not be reworded.
-    title: String,
-    what: String,
-    /// Whether it fails the run. Others are listed for review.
-    is_reliable: bool,
-}
 
 /// The behaviour of the undisturbed run.
 #[derive(Debug)]
-struct Usual {
+pub(super) struct Usual {
     flows: Vec<Flow>,
-    /// Whether its clients can follow a schedule.
-    can_replay: bool,
-    laws: Laws,
+    /// Its data and its calls, unless its clients can follow a schedule.
+    state: Option<Observation>,
+    statements: Statements,
+    /// The first machine to which each client sends each step, by the index and the words of that step.
+    machines: VecMap<(u32, usize, String), String>,
     /// The servers that have ended by themselves.
     ended: VecSet<u32>,
 }
 
 impl Usual {
     fn of(run: &RunOutcome) -> Option<Arc<Self>> {
-        let (flows, observed) = (flows::of(run), &run.listing.observations);
-        let (can_replay, ended) = (!observed.flows.is_empty(), observed.down.keys().copied().collect());
-        run.failure.is_none().then(|| Self { laws: Laws::of(run, &flows), flows, can_replay, ended }.into())
+        let (flows, observed) = (run.failure.is_none().then(|| flows::of(run))?, &run.listing.observations);
+        let machine = |flow: &Flow, step: usize| {
+            let time = flow.passes.iter().find_map(|pass| pass.sent.get(step))?;
+            let mut requests = run.listing.exchanges.iter().filter(|request| request.sender == flow.client);
+            let receiver = requests.find(|request| (time.start..=time.end).contains(&request.sent))?.receiver;
+            Some(((flow.client, step, flow.steps[step].words.clone()), run.process_names[receiver as usize].clone()))
+        };
+        let machines =
+            flows.iter().flat_map(|flow| (0..flow.steps.len()).filter_map(|step| machine(flow, step))).collect();
+        let state = observed.flows.is_empty().then(|| whole::state_of(run));
+        Some(
+            Self {
+                flows,
+                state,
+                statements: Statements::of(run),
+                machines,
+                ended: observed.down.keys().copied().collect(),
+            }
+            .into(),
+        )
+    }
+
+    fn machine_of(&self, flow: &Flow, step: usize) -> Option<String> {
+        self.machines.get(&(flow.client, step, flow.steps[step].words.clone())).cloned()
     }
 }
 
-/// The fault-free runs of one search.
-#[derive(Debug, Default)]
-pub(in crate::search) struct Auditor {
-    usual: References<Option<Arc<Usual>>>,
-    replays: Replays,
-}
-
-impl Auditor {
-    /// Keeps the undisturbed run of a search. Returns a ledger with what the checks compare, and with what they cannot see.
+impl Judge {
+    /// Keeps the undisturbed run of `auto`. Returns a ledger with what the checks compare, and with what they cannot see.
     pub(in crate::search::exhaust) fn remember(
         &self,
         runner: &Runner<'_>,
         config: &SimConfig,
         run: &RunOutcome,
     ) -> Ledger {
+        self.remember_test(config, run);
         let (mut ledger, config) = (Ledger::default(), undisturbed(config));
         let Some(usual) = self.usual.get(config.clone(), || Usual::of(run)) else { return ledger };
         for flow in &run.listing.observations.flows {
@@ -97,11 +90,14 @@ impl Auditor {
             let why = || format!("`{}` of `{name}` fails without any fault of the search: {}", step.words, reply.text);
             ledger.miss(Obligation::Search, name, &why);
         }
-        if !usual.can_replay {
-            for message in usual.laws.uncounted() {
-                ledger.meet(Obligation::Omissions, &format!("the loss of a `{message}`"), 1);
-            }
-        } else if !has_failing_flow(run) {
+        if let Some(baseline) = self.baseline(runner, &config, &usual) {
+            let places: Vec<String> = baseline.places().map(|place| format!("`{}`", place.name)).collect();
+            ledger.meet(
+                Obligation::Compared,
+                &format!("the workload by {}", places.join(" and ")),
+                u64::from(!places.is_empty()),
+            );
+        } else if usual.state.is_none() && !has_failing_flow(run) {
             self.record_evidence((runner, &config), &usual, run.listing.races.test.has_no_checks, &mut ledger);
         }
         ledger
@@ -121,8 +117,9 @@ impl Auditor {
             let obligation = if has_no_checks { Obligation::Evidence } else { Obligation::Comparison };
             return ledger.miss(obligation, "", &|| NO_PROFILE.into());
         };
-        let wording = Wording { flows: &usual.flows, laws: &usual.laws };
+        let wording = Wording { flows: &usual.flows, usual };
         for (write, places) in profile.evidence() {
+            let needs_evidence = has_no_checks && wording.flow(write).steps[write.step].status < Some(400);
             let (write, mut names) = (wording.step(write), vec![]);
             for place in places {
                 let varying: Vec<&str> = profile.varying(place).filter_map(|path| path.strip_prefix('.')).collect();
@@ -134,7 +131,7 @@ impl Auditor {
             names.dedup();
             if !names.is_empty() {
                 ledger.meet(Obligation::Compared, &format!("`{write}` by {}", names.join(" and ")), 1);
-            } else if has_no_checks {
+            } else if needs_evidence {
                 ledger.miss(Obligation::Evidence, write, &|| {
                     format!("nothing shows whether `{write}` takes effect; {FIX}")
                 });
@@ -143,7 +140,7 @@ impl Auditor {
     }
 
     /// Revises the verdict of a run that has passed its own checks despite a fault of the search.
-    pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
+    pub(super) fn audit(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
         let is_due = run.failure.is_none() && run.plan.iter().any(PlannedFault::is_searched);
         let Some(audit) = config.search.audit.filter(|_| is_due) else { return };
         let config = undisturbed(config);
@@ -154,17 +151,26 @@ impl Auditor {
         run.ledger.meet(Obligation::Check, "the undisturbed run", 1);
         let (flows, mut anomalies) = (flows::of(run), recovery::of_machines(run, &usual.ended));
         if anomalies.is_empty() {
-            let pairs = flows.iter().filter_map(|flow| Some((flow, flows::counterpart(flow, &usual.flows)?)));
             let calm_since = run.listing.observations.calm_since;
-            anomalies.extend(pairs.filter_map(|(flow, other)| recovery::of_flow(flow, other, calm_since, audit)));
+            anomalies.extend(flows.iter().filter_map(|flow| recovery::of_flow(flow, &usual, calm_since, audit)));
         }
         // The data of a system that has not recovered says nothing more. Its outage is one finding, however many flows fail.
-        if let Some(outage) = anomalies.iter().position(|anomaly| anomaly.is_reliable) {
-            anomalies = vec![anomalies.swap_remove(outage)];
-        } else if usual.can_replay {
-            anomalies.extend(self.compare((runner, &config), audit, &usual, run));
+        if let Some(outage) = anomalies.iter().position(|anomaly| anomaly.review.is_none()) {
+            return record(runner, run, vec![anomalies.swap_remove(outage)]);
+        }
+        anomalies.extend(if usual.state.is_none() {
+            self.compare((runner, &config), audit, &usual, run)
         } else {
-            anomalies.extend(usual.laws.check(run, &flows));
+            self.compare_whole((runner, &config), &usual, &flows, run)
+        });
+        let states = run.listing.observations.last_state.iter();
+        for gap in states.flat_map(|state| gaps(&state.dumps, &run.process_names)) {
+            run.ledger.miss(Obligation::Comparison, &gap, &|| format!("some data was not compared: {gap}"));
+        }
+        // A longer fault loses more of the requests that it meets, although the bug is the same.
+        let met = passes_during_faults(run, &flows);
+        for size in anomalies.iter_mut().filter_map(|anomaly| anomaly.defect.size.as_mut()) {
+            *size = size.saturating_sub(met);
         }
         record(runner, run, anomalies);
     }
@@ -178,11 +184,13 @@ impl Auditor {
         run: &mut RunOutcome,
     ) -> Vec<Anomaly> {
         let flows = &run.listing.observations.flows;
-        let is_down = |flow: &Flow| recovery::latest_failure(flow).is_some_and(|(_, reply)| reply.answer.is_error());
-        let works =
-            flows.len() == usual.flows.len() && usual.flows.iter().all(|flow| recovery::latest_failure(flow).is_none());
-        if !works || flows.iter().any(is_down) {
+        let undecided = |why: String| Anomaly::new(Defect::new(Sign::Undecided), why).listed_unless(false);
+        if flows.len() != usual.flows.len() || usual.flows.iter().any(|flow| recovery::latest_failure(flow).is_some()) {
             return vec![];
+        }
+        let mut failures = flows.iter().filter_map(recovery::latest_failure);
+        if let Some((step, _)) = failures.find(|(_, reply)| reply.answer.is_error()) {
+            return vec![undecided(format!("`{}` still fails at its end", step.words))];
         }
         let Some(profile) = self.replays.profile(runner, config, &usual.flows) else {
             run.ledger.miss(Obligation::Comparison, "", &|| NO_PROFILE.into());
@@ -191,50 +199,28 @@ impl Auditor {
         let reference = |schedule: &Schedule| self.replays.reference(runner, config, schedule);
         let references = |schedule: &Schedule| Some(Arc::clone(&reference(schedule)?.observation));
         let rigour = if audit == Audit::Patient { Rigour::Confirm } else { Rigour::Suspect };
-        let history = observed::history(run, &usual.flows);
-        let judgement = tumult_oracle::judge(&observed::observation(run), &history, &profile, &references, rigour);
-        let wording = Wording { flows, laws: &usual.laws };
+        let history = history::history(run, &usual.flows);
+        let judgement = tumult_oracle::judge(&observation(run, Time::ZERO), &history, &profile, &references, rigour);
+        let wording = Wording { flows, usual };
         let nearest = judgement.differences.first().and_then(|_| reference(&judgement.nearest));
         let describe = |difference| Some(wording.anomaly(difference, &nearest.as_ref()?.replies));
         let mut anomalies: Vec<Anomaly> = judgement.causes().filter_map(describe).collect();
         if !judgement.is_complete {
-            let what = format!("no reference was found for the {} requests that have failed", history.doubts.len());
-            let title = "the data of a run could not be compared".into();
-            anomalies.push(Anomaly { id: WRONG_EFFECT, title, what, is_reliable: false });
-        }
-        for gap in replay::gaps(run) {
-            run.ledger.miss(Obligation::Comparison, &gap, &|| format!("some data was not compared: {gap}"));
+            anomalies.push(undecided(format!(
+                "no reference was found for the {} requests that have failed",
+                history.doubts.len()
+            )));
         }
         anomalies
     }
 }
 
-/// Fails a run for its reliable anomalies, or else lists the first one for review.
-fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: Vec<Anomaly>) {
-    anomalies.order_by(|anomaly| (!anomaly.is_reliable, CHECKS.iter().position(|id| *id == anomaly.id)));
-    let (mut findings, mut titles) = (vec![], VecSet::new());
-    for Anomaly { id, title, what, is_reliable } in
-        anomalies.into_iter().filter(|anomaly| titles.insert(anomaly.title.clone()))
-    {
-        if !is_reliable {
-            run.ledger.miss(Obligation::Outcome, &title, &|| format!("{title}: {what}"));
-            break;
-        }
-        let cause = Cause::Violation { id, title: intern_str(&title), what, site: String::new() };
-        findings
-            .extend(Some(Failure { cause, at: run.ended_at, process: None }).filter(|finding| fails_for(run, finding)));
-    }
-    let is_wanted = |finding: &Failure| {
-        runner.symptoms.is_some_and(|bug| bug.match_failure(finding))
-            || runner.wanted == Some(masked_value(finding).symptom())
-    };
-    let Some(main) = findings.iter().find(|finding| is_wanted(finding)).or(findings.first()) else { return };
-    let others: Vec<String> = findings.iter().filter(|other| *other != main).map(Failure::symptom).collect();
-    let failure = run.failure.insert(main.clone());
-    if let (Cause::Violation { what, .. }, false) = (&mut failure.cause, others.is_empty()) {
-        what.extend(["\nthis run also has ", &others.join(", and ")]);
-    }
-    (run.ledger, run.listing.observations.findings) = (run.ledger.only_allowances(), findings);
+/// Returns the number of passes that have had a success between the start of the first fault and the end of the last.
+fn passes_during_faults(run: &RunOutcome, flows: &[Flow]) -> u64 {
+    let searched = run.faults.iter().filter(|outcome| outcome.fault.is_searched());
+    let (start, end) = (searched.filter_map(|outcome| outcome.injected_at).min(), run.listing.observations.calm_since);
+    let passes = flows.iter().flat_map(|flow| &flow.passes).map(|pass| &pass.sent[..pass.acknowledged()]);
+    passes.filter(|steps| steps.iter().any(|time| Some(time.end) >= start && time.start <= end)).count() as u64
 }
 
 /// Returns whether a flow still fails at the end of a run.

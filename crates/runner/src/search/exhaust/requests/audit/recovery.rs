@@ -3,9 +3,11 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Anomaly, NO_RECOVERY, NO_RESTART};
+use super::super::judge::Anomaly;
+use super::Usual;
 use tumult_base::{Time, VecSet};
 use tumult_scenario::audit::{Answer, Audit, Flow, Pass, Reading, Step};
+use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::sim::RunOutcome;
 
 /// A recovery that takes longer is listed.
@@ -21,8 +23,8 @@ const SLOWDOWN: u32 = 10;
 pub(super) fn of_machines(run: &RunOutcome, ended: &VecSet<u32>) -> Vec<Anomaly> {
     let down = run.listing.observations.down.iter().filter(|(server, _)| !ended.contains(server));
     let anomaly = |(server, why): (&u32, &String)| {
-        let title = format!("{} stays down", run.process_names[*server as usize]);
-        Anomaly { id: NO_RESTART, title, what: why.clone(), is_reliable: true }
+        let machine = Some(run.process_names[*server as usize].clone());
+        Anomaly::new(Defect { machine, ..Defect::new(Sign::Down) }, why.clone())
     };
     down.map(anomaly).collect()
 }
@@ -48,8 +50,9 @@ fn latency(sent: &Range<Time>) -> Duration {
     sent.end.saturating_since(sent.start)
 }
 
-/// Finds a flow that still fails long after `calm_since`, although the `usual` one never does once it has begun to work.
-pub(super) fn of_flow(flow: &Flow, usual: &Flow, calm_since: Time, audit: Audit) -> Option<Anomaly> {
+/// Finds a flow that still fails long after `calm_since`, although the `undisturbed` one never does once it has begun to work.
+pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, calm_since: Time, audit: Audit) -> Option<Anomaly> {
+    let usual = super::flows::counterpart(flow, &undisturbed.flows)?;
     let has_failed = |pass: &&Pass| pass.failure.is_some();
     let mut later = usual.passes.iter().skip_while(has_failed).filter(|pass| pass.sent[0].start > calm_since);
     if latest_failure(usual).is_some() || later.any(|pass| has_failed(&pass)) {
@@ -63,10 +66,12 @@ pub(super) fn of_flow(flow: &Flow, usual: &Flow, calm_since: Time, audit: Audit)
     // An interrupted pass can leave data with a fixed name, which is the client's own doing. So is a rate limit.
     let is_excused =
         reply.answer == Answer::Status(429) || !step.is_specific && matches!(reply.answer, Answer::Status(400..500));
-    (lasted >= if is_stuck { SUSPECT } else { SLOW }).then(|| Anomaly {
-        id: NO_RECOVERY,
-        title: format!("`{}` {}", step.words, if is_stuck { "keeps failing" } else { "recovers slowly" }),
-        what: format!("{} s after the last fault, it gets {}", lasted.as_secs(), reply.text),
-        is_reliable: is_stuck && lasted >= audit.recovery() * 3 / 4 && !is_excused,
+    (lasted >= if is_stuck { SUSPECT } else { SLOW }).then(|| {
+        let index = flow.steps.iter().position(|other| std::ptr::eq(other, step)).unwrap_or_default();
+        let (machine, operation) = (undisturbed.machine_of(flow, index), Some(step.words.clone()));
+        let defect =
+            Defect { machine, operation, ..Defect::new(if is_stuck { Sign::Outage } else { Sign::SlowRecovery }) };
+        let what = format!("{} s after the last fault, it gets {}", lasted.as_secs(), reply.text);
+        Anomaly::new(defect, what).listed_unless(is_stuck && lasted >= audit.recovery() * 3 / 4 && !is_excused)
     })
 }

@@ -2,18 +2,15 @@
 
 use std::sync::Arc;
 
-use super::super::references::{References, run_plainly};
-use super::observed::observation;
+use super::super::observed::observation;
+use super::super::references::{References, run_plainly, varied};
 use crate::search::exhaust::plain;
 use crate::search::runner::Runner;
-use tumult_base::{Seed, VecMap};
+use tumult_base::{Time, VecMap};
 use tumult_oracle::{Observation, Profile, Question, Schedule, Workload};
 use tumult_scenario::audit::{Flow, Reading};
 use tumult_scenario::fault::Plan;
-use tumult_scenario::sim::{RunOutcome, SimConfig};
-
-/// A varied reference begins this much later, so that each part of its dates differs: 400 days, 1 h, 1 min and 1.237 s.
-const SHIFT_NS: i64 = 34_563_661_237_000_000;
+use tumult_scenario::sim::SimConfig;
 
 #[derive(Debug)]
 pub(super) struct Reference {
@@ -22,7 +19,7 @@ pub(super) struct Reference {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Replays {
+pub(in crate::search::exhaust::requests) struct Replays {
     references: References<Option<Arc<Reference>>>,
     profiles: References<Option<Arc<Profile>>>,
 }
@@ -38,7 +35,7 @@ impl Replays {
         let mut config = SimConfig { choices: plain(), ..undisturbed.clone() };
         config.search.schedule = Some(schedule.clone().into());
         if schedule.is_varied {
-            (config.seed, config.epoch_ns) = (Seed(!config.seed.0), config.epoch_ns.saturating_add(SHIFT_NS));
+            config = varied(&config);
         }
         self.references.get(config.clone(), || {
             let run = run_plainly(runner, &config);
@@ -46,7 +43,7 @@ impl Replays {
             let complete = flows.iter().flat_map(|flow| &flow.passes).filter(|pass| pass.failure.is_none());
             (complete.count() == schedule.passes.len() && !flows.is_empty()).then(|| {
                 let replies = flows.iter().flat_map(|flow| flow.replies.clone()).collect();
-                Reference { observation: observation(&run).into(), replies }.into()
+                Reference { observation: observation(&run, Time::ZERO).into(), replies }.into()
             })
         })
     }
@@ -67,10 +64,4 @@ impl Replays {
             || Profile::learn(&flows.iter().map(workload).collect::<Vec<_>>(), settling, &references).map(Arc::new);
         self.profiles.get(config.clone(), learn)
     }
-}
-
-/// Returns the reasons for which some data of a run is unknown.
-pub(super) fn gaps(run: &RunOutcome) -> Vec<String> {
-    let states = run.listing.observations.last_state.iter();
-    states.flat_map(|state| super::super::state::gaps(&state.dumps, &run.process_names)).collect()
 }

@@ -1,13 +1,12 @@
 //! Puts the differences that the oracle finds into words.
-//!
-//! *Must never* reword a title: known findings are recognized by it.
 
-use super::effects::Laws;
-use super::{Anomaly, DUPLICATED, LOST_EFFECT, PARTIAL_EFFECT, REPETITION, WRONG_EFFECT};
+use super::super::judge::Anomaly;
+use super::Usual;
 use crate::secrets::masked;
 use tumult_base::{VecMap, shortened};
 use tumult_oracle::{Difference, Harm, Operation, Place, Question, Round, Row, Source, VARYING};
 use tumult_scenario::audit::{Answer, Flow, Reading};
+use tumult_scenario::defect::{Defect, Sign};
 
 /// Maximum number of characters of a reply or of a row, and the number of a row's fields that are shown.
 const SHOWN: usize = 200;
@@ -15,12 +14,11 @@ const FIELDS: usize = 6;
 
 pub(super) struct Wording<'a> {
     pub(super) flows: &'a [Flow],
-    /// Names the statements that write to a place.
-    pub(super) laws: &'a Laws,
+    pub(super) usual: &'a Usual,
 }
 
 impl Wording<'_> {
-    fn flow(&self, operation: Operation) -> &Flow {
+    pub(super) fn flow(&self, operation: Operation) -> &Flow {
         self.flows.iter().find(|flow| flow.client == operation.client).expect("the oracle knows only these clients")
     }
 
@@ -37,34 +35,35 @@ impl Wording<'_> {
     pub(super) fn anomaly(&self, difference: &Difference, usual: &VecMap<Question, Reading>) -> Anomaly {
         let &Difference { harm, is_reliable, operation, ref place, question, count, .. } = difference;
         let reply = question.and_then(|question| self.flow(question.operation).replies.get(&question));
-        let (read, is_change) = (self.place(place), difference.expected.is_some() && difference.actual.is_some());
-        let effect =
-            if place.source == Source::Call { place.name.clone() } else { self.laws.statement_for(place, is_change) };
-        let title = match (harm, operation, reply.map(|reply| reply.answer)) {
-            (Harm::Partial, Some(write), _) => format!("`{}` is left half done", self.step(write)),
-            (Harm::Partial, None, _) => format!("`{read}` shows a part of a failed request"),
-            (Harm::Lost, _, Some(answer)) if answer.is_error() => format!("`{read}` cannot read an acknowledged write"),
-            (Harm::Lost, _, Some(_)) => format!("`{read}` does not reflect an acknowledged write"),
-            (Harm::Wrong, _, Some(Answer::Mismatch)) => {
-                format!("`{read}` does not match its pattern after an acknowledged write")
-            }
-            (Harm::Duplicated, _, Some(_)) => format!("`{read}` shows a write twice"),
-            (Harm::Wrong, ..) => format!("`{read}` has another value than without faults"),
-            (Harm::Lost, _, None) => format!("an acknowledged request lacks its `{effect}`"),
-            (Harm::Duplicated, _, None) => format!("{REPETITION} `{effect}`"),
+        let sign = match (harm, reply.map(|reply| reply.answer)) {
+            (Harm::Partial, _) if operation.is_some() => Sign::HalfDone,
+            (Harm::Partial, _) => Sign::PartShown,
+            (Harm::Lost, Some(answer)) if answer.is_error() => Sign::Unreadable,
+            (Harm::Lost, Some(_)) => Sign::NotShown,
+            (Harm::Lost, None) => Sign::Missing,
+            (Harm::Wrong, Some(Answer::Mismatch)) => Sign::Mismatch,
+            (Harm::Wrong, _) => Sign::OtherValue,
+            (Harm::Duplicated, Some(_)) => Sign::ShownTwice,
+            (Harm::Duplicated, None) => Sign::Repeated,
+        };
+        let data = match sign {
+            Sign::Missing | Sign::Repeated => self.usual.statements.name_for(difference),
+            _ => self.place(place).into(),
+        };
+        let served = operation.or(question.map(|question| question.operation));
+        let defect = Defect {
+            sign,
+            machine: served.and_then(|served| self.usual.machine_of(self.flow(served), served.step)),
+            operation: operation.map(|write| self.step(write).into()),
+            data: Some(data),
+            size: (harm == Harm::Lost).then_some(count as u64),
         };
         let what = match question.zip(reply) {
             Some((question, reply)) => self.of_reply(difference, question, [Some(reply), usual.get(&question)]),
             None => self.of_item(difference),
         };
         let more = if count > 1 { format!(" ({count} such items)") } else { String::new() };
-        let id = match harm {
-            Harm::Lost => LOST_EFFECT,
-            Harm::Wrong => WRONG_EFFECT,
-            Harm::Partial => PARTIAL_EFFECT,
-            Harm::Duplicated => DUPLICATED,
-        };
-        Anomaly { id, title, what: what + &more, is_reliable }
+        Anomaly::new(defect, what + &more).listed_unless(is_reliable)
     }
 
     fn of_reply(&self, difference: &Difference, question: Question, replies: [Option<&Reading>; 2]) -> String {
@@ -105,7 +104,7 @@ impl Wording<'_> {
     }
 }
 
-fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
+pub(super) fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
     let item = |fields: &str| if fields.is_empty() { "an item".into() } else { format!("({fields})") };
     match [expected, actual].map(|row| row.as_ref().map(listed)) {
         [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected})"),

@@ -2,19 +2,16 @@
 //!
 //! - The `workload` of an undisturbed run consists of `units`, whose `footprint`s decide the pairs. `scripts` has the
 //!   instructions for each race, and `staging` finds them again for a fault that a test or a token names.
-//! - The `referee` compares the `outcome` of a race with those of the serial orders. `anomaly` chooses these runs,
-//!   and `judgement` classifies the differences. `lines` describes the race.
+//! - For its `verdict`, the oracle compares the `outcome` of a race with those of the serial orders. `lines` describes it.
 
-mod anomaly;
 mod footprint;
 pub(super) mod http;
-mod judgement;
 mod lines;
 mod outcome;
-mod referee;
 mod scripts;
 mod staging;
 mod units;
+mod verdict;
 mod workload;
 
 use std::cell::LazyCell;
@@ -35,9 +32,10 @@ use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use lines::describe_pair;
-pub(in crate::search) use staging::Races;
+pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_base::{OrderBy, Time, VecSet, counted};
+use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::races::{Hold, Order, Script, Staging};
@@ -128,8 +126,7 @@ impl Search {
         let mut known = VecSet::new();
         let failures =
             walk.failures().filter_map(|((race, _), run)| Some((&races[race], run, run.failure.as_deref()?)));
-        let causes: Vec<_> =
-            failures.filter(|(race, _, it)| known.insert((race.script.start, it.signature()))).collect();
+        let causes: Vec<_> = failures.filter(|(race, _, it)| known.insert((race.script.start, it.symptom()))).collect();
         let mut lines = vec![format!("the search has tried {extent}; this report explains cause 1")];
         for (number, (Race { fault, .. }, run, failure)) in (1..).zip(&causes) {
             let text = failure.to_string();

@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use super::super::references::{References, run_plainly, unrecorded};
-use super::referee::{Referee, Reference};
+use super::verdict::{Reference, Trial};
 use super::workload::Workload;
 use super::{is_race, take_turns};
 use crate::search::runner::Runner;
@@ -52,15 +52,15 @@ impl Races {
     }
 
     /// Revises the verdict of a run, and returns whether it has had a race.
-    pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) -> bool {
+    pub(in super::super) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) -> bool {
         let Some(Staging { script: Ok(script), .. }) = config.search.staging.as_deref() else { return false };
-        Referee { runner, references: &self.references, config, script }.judge(run);
+        Trial { runner, references: &self.references, config, script }.judge(run);
         true
     }
 }
 
 /// Returns the script for the race that an otherwise undisturbed run has skipped.
-fn script_of(run: &RunOutcome) -> Result<Script, String> {
+pub(super) fn script_of(run: &RunOutcome) -> Result<Script, String> {
     let races: Vec<&PlannedFault> = run.plan.iter().filter(|fault| is_race(fault)).collect();
     let [PlannedFault { when: When::On(condition), what: What::Race(name, rival, at_commit), .. }] = races[..] else {
         return Err("a run can have only one race; give each its own test".into());

@@ -1,4 +1,5 @@
-//! [`Comparison`]: judges a disturbed run of an ordinary test by its requests, and by those of the undisturbed run.
+//! [`TestRuns`]: the references of a plain test, which expects no faults. They decide whether its own failure counts, and they
+//! let the command find its retries.
 //!
 //! *Must never* fail a test for the injected error, unless it must pass.
 
@@ -7,24 +8,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
+use super::judge::{Anomaly, record};
 use super::plain_test::{PlainTestSettings, REST_OF_SUITE, is_of_test};
 use super::record_omission;
+use super::references::{repeat, varied};
 use super::retries::{Control, DisturbedRun, Retry};
-use super::revision::{record_finding, repeat};
 use super::shape::main_message;
 use crate::search::census::{Ending, headline};
-use crate::search::former_names::RETRY;
 use crate::search::runner::Runner;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::message::{Meaning, Message, Session, Verb};
 use tumult_base::{Seed, Time, shortened};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
+use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
-/// The ID and the title of the check for inherited transactions.
-const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// Maximum number of characters of a message in a failure.
 const SHOWN: usize = 100;
 /// The records of a disturbed run that concern the deployment, and not the test.
@@ -32,7 +32,7 @@ const OF_DEPLOYMENT: [Obligation; 5] =
     [Obligation::Sample, Obligation::Check, Obligation::Server, Obligation::ComposeKey, Obligation::UnexpectedReplies];
 
 #[derive(Debug)]
-pub(in crate::search) struct Comparison {
+pub(super) struct TestRuns {
     /// The undisturbed runs, by their seeds. A replay or a pin makes its own.
     usual: Mutex<BTreeMap<Seed, Arc<Undisturbed>>>,
     test: &'static PlainTestSettings,
@@ -50,22 +50,22 @@ struct Undisturbed {
 struct Violation {
     /// The index of that request.
     index: usize,
-    check: (&'static str, &'static str),
+    sign: Sign,
     what: String,
 }
 
-impl Comparison {
-    pub(in crate::search) fn new(test: &'static PlainTestSettings) -> Self {
+impl TestRuns {
+    pub(super) fn new(test: &'static PlainTestSettings) -> Self {
         Self { usual: Mutex::default(), test }
     }
 
     /// Keeps the undisturbed run of a search.
-    pub(in crate::search::exhaust) fn remember(&self, config: &SimConfig, run: &RunOutcome) {
+    pub(super) fn remember(&self, config: &SimConfig, run: &RunOutcome) {
         self.usual.lock().unwrap_or_else(PoisonError::into_inner).insert(config.seed, Undisturbed::of(run));
     }
 
     /// Revises the verdict of a run that has a fault of the search.
-    pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
+    pub(super) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
         let Some(fault) = config.plan.iter().flatten().rfind(|it| is_disturbance(it)) else { return };
         let ending = Ending::of(run.failure.as_ref(), run.executables.limit.clone());
         let is_at_limit = matches!(ending, Ending::Unsupported(_) | Ending::Overran(_));
@@ -119,6 +119,8 @@ impl Comparison {
             let len = run.listing.exchanges.partition_point(|it| it.sent < *end);
             run.listing.exchanges.truncate(len.max(disturbed + 1));
         }
+        let mut other = varied(&with_fault(config, None));
+        other.search.request_at = None;
         let retries = (self.test.check_retries)(&DisturbedRun {
             listing: &run.listing,
             disturbed,
@@ -126,13 +128,13 @@ impl Comparison {
             has_failed,
             without_request: &|| without_request((runner, config), run, fault, has_failed),
             inspect: &|inspection| repeat(runner, config.clone(), Some(inspection)).listing,
+            varied: &|| self.undisturbed(runner, &other).exchanges.clone(),
+            inspect_varied: &|inspection| repeat(runner, other.clone(), Some(inspection)).listing,
         });
-        for retry in retries {
-            record_retry(run, retry);
-        }
-        if let Some(violation) = usual.open_transaction(&run.listing.exchanges, disturbed) {
-            violation.record(run);
-        }
+        let mut violations: Vec<Violation> = retries.into_iter().filter_map(|retry| violation_of(run, retry)).collect();
+        violations.extend(usual.open_transaction(&run.listing.exchanges, disturbed));
+        let anomalies = violations.into_iter().map(|violation| violation.anomaly(run)).collect();
+        record(runner, run, anomalies);
         if !has_failed && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
             let request = describe(run, &run.listing.exchanges[disturbed]);
             run.ledger.miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
@@ -140,7 +142,7 @@ impl Comparison {
     }
 
     fn undisturbed(&self, runner: &Runner<'_>, config: &SimConfig) -> Arc<Undisturbed> {
-        let make = || Undisturbed::of(&run_with(runner, config, None));
+        let make = || Undisturbed::of(&repeat(runner, with_fault(config, None), None));
         Arc::clone(self.usual.lock().unwrap_or_else(PoisonError::into_inner).entry(config.seed).or_insert_with(make))
     }
 }
@@ -162,13 +164,13 @@ fn record_own_failure(own: &Failure, fault: &PlannedFault, run: &mut RunOutcome,
     run.ledger.fails_run(event, &text)
 }
 
-/// Repeats a run with another `fault` in place of its disturbance, and keeps the test's own verdict.
-fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>) -> RunOutcome {
+/// Returns the settings of a run with another `fault` in place of its disturbance.
+fn with_fault(config: &SimConfig, fault: Option<PlannedFault>) -> SimConfig {
     let mut config = config.clone();
     let others = config.plan.iter().flatten().filter(|it| !is_disturbance(it)).cloned();
     config.plan = Some(others.chain(fault).collect::<Vec<_>>().try_into().expect("the IDs stay the same"));
     config.search.lists_requests = true;
-    repeat(runner, config, None)
+    config
 }
 
 /// Lets the `fault` of a run hit the request instead of the reply, so that the client gets the same error or waits as long.
@@ -189,17 +191,19 @@ fn without_request(
     let request = requests.all.iter().find(|it| Some(it.index) == run.listing.disturbed && it.is_sent)?;
     let when = When::On(requests.condition(request, Moment::Request));
     let RunOutcome { listing, failure, executables, .. } =
-        run_with(runner, &config, Some(PlannedFault { when, ..fault.clone() }));
+        repeat(runner, with_fault(&config, Some(PlannedFault { when, ..fault.clone() })), None);
     let passes = failure.is_none() && executables.test.failure.is_none();
     (listing.disturbed == run.listing.disturbed).then_some(Control { exchanges: listing.exchanges, passes })
 }
 
-fn record_retry(run: &mut RunOutcome, retry: Retry) {
+/// Records the result for a retried write, or returns its violation.
+fn violation_of(run: &mut RunOutcome, retry: Retry) -> Option<Violation> {
     match retry {
         Retry::Harmless => run.ledger.meet(Obligation::Retry, "", 1),
-        Retry::Duplicate(index, what) => Violation { index, check: RETRY, what }.record(run),
+        Retry::Duplicate(index, what) => return Some(Violation { index, sign: Sign::RepeatedRetry, what }),
         Retry::Unchecked(why) => run.ledger.miss(Obligation::Retry, &why, &|| why.clone()),
     }
+    None
 }
 
 /// Returns whether a fault has kept a reply from an executable, which then cannot know the effect of its request.
@@ -250,7 +254,7 @@ impl Undisturbed {
         })?;
         let message = shortened(&main_message(&all[inheriting])?.text, SHOWN);
         let what = format!("`{message}` ran within a transaction that an earlier request had left open");
-        Some(Violation { index: inheriting, check: TRANSACTION, what })
+        Some(Violation { index: inheriting, sign: Sign::OpenTransaction, what })
     }
 
     /// Returns whether the test has waited for the late reply to the `disturbed` request, without a retry or a new connection.
@@ -269,12 +273,13 @@ fn count(all: &[Exchange], message: &Message) -> usize {
 }
 
 impl Violation {
-    fn record(self, run: &mut RunOutcome) {
-        let Self { index, check: (id, title), what } = self;
+    fn anomaly(self, run: &RunOutcome) -> Anomaly {
+        let (Self { index, sign, what }, name) =
+            (self, |process: u32| Some(run.process_names[process as usize].clone()));
         let exchange = &run.listing.exchanges[index];
-        let process = Some(run.process_names[exchange.sender as usize].clone());
-        let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
-        record_finding(run, Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process });
+        let at = Some(exchange.reply.as_ref().map_or(exchange.sent, |reply| reply.sent));
+        let defect = Defect { machine: name(exchange.receiver), ..Defect::new(sign) };
+        Anomaly { at, process: name(exchange.sender), ..Anomaly::new(defect, what) }
     }
 }
 

@@ -1,0 +1,130 @@
+//! [`Judge`]: the only place at which a search changes the verdict of a finished run.
+//!
+//! *Must never* expect anything that does not hold without faults, or excuse a failure that no reference shares.
+
+use std::sync::Arc;
+
+use super::audit::{Replays, Usual};
+use super::races::Races;
+use super::references::References;
+use super::starts::Start;
+use super::test_runs::TestRuns;
+use super::timing::Timings;
+use crate::search::findings::checks::{CHECKS, heading};
+use crate::search::former_names::former_wording;
+use crate::search::runner::Runner;
+use crate::secrets::masked_value;
+use tumult_base::judge::{Event, Obligation};
+use tumult_base::{OrderBy, Time};
+use tumult_oracle::Baseline;
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, intern_str};
+use tumult_scenario::defect::Defect;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// The references of one search.
+#[derive(Debug, Default)]
+pub(in crate::search) struct Judge {
+    /// The undisturbed runs of workloads.
+    pub(super) usual: References<Option<Arc<Usual>>>,
+    /// Those of clients that follow a schedule.
+    pub(super) replays: Replays,
+    /// Those of other clients.
+    pub(super) baselines: References<Arc<Baseline>>,
+    pub(super) starts: References<Option<Arc<Start>>>,
+    pub(in crate::search) races: Races,
+    /// The times at which an audit must look.
+    pub(in crate::search) timings: Timings,
+    /// Set for a plain test.
+    pub(super) test: Option<TestRuns>,
+}
+
+/// A difference from the references.
+#[derive(Debug)]
+pub(super) struct Anomaly {
+    pub(super) defect: Defect,
+    pub(super) what: String,
+    /// The subject under which it is only listed for review. Any other one fails the run.
+    pub(super) review: Option<String>,
+    /// Its time, if that is not the end of the run.
+    pub(super) at: Option<Time>,
+    /// The process that has caused it, if a single event has.
+    pub(super) process: Option<String>,
+}
+
+impl Anomaly {
+    /// Creates one that fails the run.
+    pub(super) const fn new(defect: Defect, what: String) -> Self {
+        Self { defect, what, review: None, at: None, process: None }
+    }
+
+    /// Lists it for review under its title, unless it `is_reliable`.
+    pub(super) fn listed_unless(self, is_reliable: bool) -> Self {
+        let (_, title) = heading(&self.defect);
+        if is_reliable { self } else { Self { what: format!("{title}: {}", self.what), review: Some(title), ..self } }
+    }
+}
+
+impl Judge {
+    /// Creates the judge of a plain test.
+    #[cfg(feature = "command")]
+    pub(in crate::search) fn of_test(test: &'static super::PlainTestSettings) -> Self {
+        Self { test: Some(TestRuns::new(test)), ..Self::default() }
+    }
+
+    /// Keeps the undisturbed run of a plain test.
+    pub(in crate::search) fn remember_test(&self, config: &SimConfig, run: &RunOutcome) {
+        self.test.as_ref().inspect(|test| test.remember(config, run));
+    }
+
+    /// Revises the verdict of a run by its references.
+    pub(in crate::search) fn revise(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
+        if !self.races.judge(runner, config, run) && !self.excuse_installer(runner, config, run) {
+            self.test.as_ref().inspect(|test| test.judge(runner, config, run));
+            self.judge_start(runner, config, run);
+            self.audit(runner, config, run);
+        }
+    }
+}
+
+/// Fails a run for each reliable anomaly that it does not allow, and lists the first other one for review.
+pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: Vec<Anomaly>) {
+    let rank = |anomaly: &Anomaly| CHECKS.iter().position(|id| *id == heading(&anomaly.defect).0);
+    anomalies.order_by(|anomaly| (anomaly.review.is_some(), rank(anomaly)));
+    let mut findings: Vec<(Failure, Defect)> = vec![];
+    for Anomaly { defect, what, review, at, process } in anomalies {
+        if let Some(subject) = review {
+            run.ledger.miss(Obligation::Outcome, &subject, &|| what.clone());
+            break;
+        }
+        let (id, title) = heading(&defect);
+        let cause = Cause::Violation { id, title: intern_str(&title), what, site: String::new() };
+        let failure = Failure { cause, at: at.unwrap_or(run.ended_at), process };
+        if !findings.iter().any(|(_, other)| other.covers(&defect)) && fails_for(run, &failure) {
+            findings.push((failure, defect));
+        }
+    }
+    let is_wanted = |(failure, defect): &(Failure, Defect)| {
+        runner.symptoms.is_some_and(|bug| bug.match_failure(failure))
+            || runner.wanted.as_ref().is_some_and(|wanted| wanted.covers(&masked_value(defect)))
+    };
+    let wanted = findings.iter().position(is_wanted);
+    if findings.is_empty() {
+        return;
+    }
+    findings[..=wanted.unwrap_or(0)].rotate_right(1);
+    let others: Vec<String> = findings[1..].iter().map(|(failure, _)| failure.symptom()).collect();
+    if let (Cause::Violation { what, .. }, false) = (&mut findings[0].0.cause, others.is_empty()) {
+        what.extend(["\nthis run also has ", &others.join(", and ")]);
+    }
+    run.failure.get_or_insert_with(|| findings[0].0.clone());
+    run.listing.observations.findings.extend(findings);
+    run.ledger = run.ledger.only_allowances();
+}
+
+/// Records a failure in the ledger of a run, and returns whether the run does not allow it.
+pub(super) fn fails_for(run: &mut RunOutcome, finding: &Failure) -> bool {
+    let wordings = [finding.to_string(), former_wording(&finding.to_string())];
+    let message = wordings.iter().find(|text| run.ledger.allows(Obligation::Invariant, text)).unwrap_or(&wordings[0]);
+    run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| message.clone());
+    run.ledger.fails_run(Event::Violation, message)
+}
