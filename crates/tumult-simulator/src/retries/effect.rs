@@ -83,7 +83,7 @@ impl fmt::Display for Effect {
             return f.write_str("changed nothing");
         };
         let column = |(path, value): &(String, String)| {
-            let name = path.strip_prefix('.')?;
+            let name = path.strip_prefix('.')?.trim_start_matches('.');
             Some(if name.is_empty() { value.clone() } else { format!("{name}={value}") })
         };
         let [old, new] = [expected, actual]

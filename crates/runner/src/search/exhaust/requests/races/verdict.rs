@@ -98,6 +98,14 @@ impl Trial<'_> {
             // A place that has grown meanwhile may only lack a round of periodic work.
             *is_reliable = matches!(&later.anomalies[..], [(race::Anomaly::Behind(late), _)] if (&late.place, late.sizes) == (&early.place, early.sizes));
         }
+        // A client's request between the start of the held work and its hold is missing from the serial orders.
+        let (start, (held, _)) = (self.script.start, self.script.hold());
+        let mut turns = run.listing.races.turns.iter().filter(|(request, _)| **request != start);
+        if turns.any(|(_, turn)| (start + 1..=held).contains(&turn.exchanges))
+            && ruling.anomalies.pop_if(|last| matches!(last, (race::Anomaly::Data(_), false))).is_some()
+        {
+            run.ledger.meet(Obligation::Omissions, "minor differences after work that a further request has met", 1);
+        }
         for (place, path) in &ruling.varying {
             run.ledger.meet(Obligation::Omissions, &format!("the varying values of `{}{path}`", place.name), 1);
         }
