@@ -74,7 +74,7 @@ fn commands_at_once_keep_all_entries() {
     let copies = (0..COUNT).map(|number| {
         let mut handle = handles[0].clone();
         handle["finding"]["id"] = format!("{number:08}").into();
-        handle["finding"]["key"]["symptom"] = format!("symptom {number}").into();
+        handle["finding"]["key"]["defect"]["data"] = format!("table {number}").into();
         handle
     });
     project.write(&file, &json!(copies.chain(handles.clone()).collect::<Vec<_>>()).to_string());
