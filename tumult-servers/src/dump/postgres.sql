@@ -1,16 +1,18 @@
 -- Lists the columns of all tables. A partitioned table is read whole, because the names of partitions often have dates.
-WITH RECURSIVE counted AS (
+WITH RECURSIVE own AS (
+    -- The number of a table says nothing: in single-user mode, it is as low as those of the system.
+    SELECT oid, relname FROM pg_class
+    WHERE relkind IN ('r', 'p', 'm') AND relnamespace NOT IN ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)
+), counted AS (
     SELECT attrelid, attnum
     FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
-    WHERE attrelid >= 16384 AND (attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%')
+    WHERE attrelid IN (SELECT oid FROM own) AND (attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%')
 ), referring AS (
     SELECT conrelid, conkey[array_position(confkey, attnum)]
     FROM pg_constraint JOIN counted ON attrelid = confrelid AND attnum = ANY (confkey)
 ), heirs AS (
-    -- For the same reason, a table that inherits from others gets the name of its first ancestor. Lower numbers belong to
-    -- the system.
-    SELECT oid, relname AS family FROM pg_class
-    WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm') AND oid NOT IN (SELECT inhrelid FROM pg_inherits)
+    -- Like a partition, a table that inherits from others gets the name of its first ancestor.
+    SELECT oid, relname AS family FROM own WHERE oid NOT IN (SELECT inhrelid FROM pg_inherits)
     UNION ALL
     SELECT inhrelid, family FROM pg_inherits JOIN heirs ON heirs.oid = inhparent AND inhseqno = 1
 ), listed AS (

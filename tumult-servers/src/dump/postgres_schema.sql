@@ -1,5 +1,9 @@
--- Describes each object of the schema in one line. Lower numbers belong to the system.
-WITH own AS (SELECT oid, relkind FROM pg_class WHERE oid >= 16384 AND relpersistence <> 't' AND relkind IN ('r', 'p', 'v', 'm'))
+-- Describes each object of the schema in one line.
+WITH spaces AS (SELECT oid FROM pg_namespace WHERE nspname NOT IN ('pg_catalog', 'information_schema')),
+own AS (
+    SELECT oid, relkind FROM pg_class
+    WHERE relnamespace IN (TABLE spaces) AND relpersistence <> 't' AND relkind IN ('r', 'p', 'v', 'm')
+)
 SELECT format('%s %s', CASE WHEN relkind IN ('r', 'p') THEN 'table' ELSE 'view' END, oid::regclass) FROM own
 UNION ALL
 SELECT concat(format('column %s.%I %s', attrelid::regclass, attname, format_type(atttypid, atttypmod)),
@@ -11,11 +15,12 @@ UNION ALL
 SELECT concat(CASE WHEN NOT indisvalid THEN 'invalid ' END, substr(pg_get_indexdef(indexrelid), length('CREATE _')))
 FROM pg_index JOIN own ON own.oid = indrelid
 UNION ALL
-SELECT format('constraint %I on %s %s', conname, conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint WHERE oid >= 16384
+SELECT format('constraint %I on %s %s', conname, conrelid::regclass, pg_get_constraintdef(oid))
+FROM pg_constraint WHERE connamespace IN (TABLE spaces)
 UNION ALL
 SELECT concat('trigger ', tgname, ' on ', tgrelid::regclass, CASE WHEN tgenabled = 'D' THEN ' DISABLED' END)
 FROM pg_trigger WHERE NOT tgisinternal
 UNION ALL
-SELECT format('function %s %s', oid::regprocedure, left(md5(prosrc), 8)) FROM pg_proc WHERE oid >= 16384
+SELECT format('function %s %s', oid::regprocedure, left(md5(prosrc), 8)) FROM pg_proc WHERE pronamespace IN (TABLE spaces)
 UNION ALL
 SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
