@@ -13,7 +13,7 @@ const POSITION: &str = "CONFORMANCE_POSITION";
 /// The file on the simulated disk that gets the result of that case.
 const RESULT: &str = "/result";
 
-/// Keeps executables apart from the cases on the real system. Until its `execve`, a new real process has copies of all
+/// Keeps new processes apart from the cases on the real system. Until its `execve`, a new real process has copies of all
 /// descriptors of the test program, so a file that such a case closes would stay open.
 static REAL_DESCRIPTORS: RwLock<()> = RwLock::new(());
 
@@ -35,16 +35,25 @@ pub(crate) fn agrees<T: Debug>(case: impl FnOnce() -> T, other_arms: impl FnOnce
         }
         return result;
     }
-    let expected = {
-        let _shared = REAL_DESCRIPTORS.read().unwrap_or_else(PoisonError::into_inner);
-        other_arms()
-    };
+    let expected = on_real_system(other_arms);
     if is_enabled() {
         let (real, simulated) = (format!("{expected:#?}"), run(&position));
         let different: Vec<_> = real.lines().zip(simulated.lines()).filter(|(a, b)| a != b).take(10).collect();
         assert!(real == simulated, "the executable differs from the real system (real, simulated): {different:#?}");
     }
     expected
+}
+
+/// Runs a `case` while no process starts.
+pub(crate) fn on_real_system<T>(case: impl FnOnce() -> T) -> T {
+    let _shared = REAL_DESCRIPTORS.read().unwrap_or_else(PoisonError::into_inner);
+    case()
+}
+
+/// Does some `work` that starts a real process, while no case runs on the real system.
+pub(crate) fn with_new_process<T>(work: impl FnOnce() -> T) -> T {
+    let _exclusive = REAL_DESCRIPTORS.write().unwrap_or_else(PoisonError::into_inner);
+    work()
 }
 
 fn is_enabled() -> bool {
@@ -55,10 +64,9 @@ fn is_enabled() -> bool {
 fn run(position: &str) -> String {
     let test = std::thread::current().name().expect("the thread of a test has its name").to_owned();
     let program = tumult_sim::process::command(std::env::current_exe().unwrap());
-    let _exclusive = REAL_DESCRIPTORS.write().unwrap_or_else(PoisonError::into_inner);
     let mut sim = tumult_sim::Sim::new(7);
     let main = sim.client("main", program.args(["--exact", &test, "--nocapture"]).env(POSITION, position));
-    sim.run();
+    with_new_process(|| _ = sim.run());
     String::from_utf8_lossy(sim.snapshot_disk(main).read(RESULT).expect("the test has reached the case")).into_owned()
 }
 

@@ -70,11 +70,11 @@ pub(crate) fn compare(group: &str, real: &[real::rig::Case], own: &[rig::Case]) 
     let expected: Vec<_> =
         executable::agrees(in_an_executable, || real.iter().map(|case| (case.name, real::run(case))).collect());
     let file = tempfile::NamedTempFile::new().unwrap();
-    let child = Command::new(std::env::current_exe().unwrap())
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    child
         .args(["--exact", "unmodified::cases_match_in_a_child_process", "--ignored", "--nocapture", "--test-threads=1"])
-        .envs([(GROUP, group.as_ref()), (ANSWER, file.path().as_os_str())])
-        .output()
-        .unwrap();
+        .envs([(GROUP, group.as_ref()), (ANSWER, file.path().as_os_str())]);
+    let child = executable::with_new_process(|| child.output()).unwrap();
     assert!(child.status.success(), "{}", String::from_utf8_lossy(&child.stderr));
     let observed: Vec<Vec<Result<Log, String>>> = serde_json::from_reader(file.reopen().unwrap()).unwrap();
     assert_eq!(observed.len(), real.len());

@@ -70,7 +70,7 @@ fn compare<Rig: Stage>(
     let mut found = vec![];
     for (a, b) in real.iter().zip(simulated) {
         assert_eq!(a.name, b.name);
-        let expected = real::run(a);
+        let expected = executable::on_real_system(|| real::run(a));
         assert!(expected.is_ok(), "{}: {expected:?}", a.name);
         let runs = peers.iter().flat_map(|peer| (0..SEEDS).map(move |seed| (*peer, seed)));
         let first = runs.into_iter().find_map(|(peer, seed)| {
