@@ -1,6 +1,6 @@
 //! [`Baseline`]: the only reference of work that can be repeated whole, but not without some of its operations.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::mismatch::{Mismatch, mismatches};
@@ -41,7 +41,8 @@ impl Baseline {
             noise.learn_values([&usual, other]);
         }
         let effects = [(WORK, effects_between(&noise.view(&before), &noise.view(&usual)))].into();
-        Self { profile: Profile { noise, effects }, before, usual: usual.into() }
+        let profile = Profile { noise, effects, unreadable: BTreeSet::new(), unread: usual.unread.clone() };
+        Self { profile, before, usual: usual.into() }
     }
 
     /// Prepares it for [`judge`](Self::judge) and [`count`](Self::count). A `varied` run has had another seed.
@@ -62,9 +63,10 @@ impl Baseline {
         self.before.items.iter().any(|item| item.place == *place)
     }
 
-    /// Returns whether a field has this value in some item after the work.
-    pub fn has_value(&self, place: &Place, field: &(String, String)) -> bool {
-        self.usual.items.iter().any(|item| item.place == *place && item.fields.contains(field))
+    /// Returns whether the field at a `path` has this `text` in some item after the work.
+    pub fn has_value(&self, place: &Place, path: &str, text: &str) -> bool {
+        let field = (path.into(), text.into());
+        self.usual.items.iter().any(|item| item.place == *place && item.fields.contains(&field))
     }
 
     /// Returns each item by which a run differs from a `reference`, or else from the state after the work.

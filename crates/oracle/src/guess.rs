@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::nearest::Bounds;
 use crate::noise::{Group, View};
-use crate::{Extent, History};
+use crate::{Extent, History, Value};
 
 /// A value by which the two bounds differ.
 struct Trace<'a> {
     group: &'a Group,
-    value: &'a str,
+    value: &'a Value,
     /// By how many of its occurrences they differ, and for how many the run sides with the bound that performs all steps.
     count: usize,
     performed: usize,
@@ -23,7 +23,8 @@ pub(crate) fn guesses(run: &View, history: &History, bounds: &Bounds) -> [Vec<Ex
     let mut votes = BTreeMap::<u64, i64>::new();
     for Trace { group: (_, question), value, performed, .. } in rare {
         let asked = question.and_then(|question| question.pass);
-        let named = value.split(|c: char| !c.is_ascii_digit()).flat_map(str::parse).filter(|_| asked.is_none());
+        let text = value.to_string();
+        let named = text.split(|c: char| !c.is_ascii_digit()).flat_map(str::parse).filter(|_| asked.is_none());
         for number in asked.into_iter().chain(named) {
             *votes.entry(number).or_default() += if *performed > 0 { 1 } else { -1 };
         }
@@ -54,7 +55,7 @@ fn traces<'a>(run: &'a View, [least, most]: [&'a View; 2]) -> Vec<Trace<'a>> {
             }
         }
     }
-    let trace = |((group, (_, value)), [least, ours, most]): ((&'a Group, &'a (String, String)), [usize; 3])| {
+    let trace = |((group, (_, value)), [least, ours, most]): ((&'a Group, &'a (String, Value)), [usize; 3])| {
         let performed = ours.clamp(least.min(most), least.max(most)).abs_diff(least);
         (least != most).then_some(Trace { group, value, count: least.abs_diff(most), performed })
     };

@@ -6,8 +6,7 @@ use crate::mismatch::Mismatch;
 use crate::nearest::{self, Bounds, Nearest};
 use crate::noise::{Noise, Row, View};
 use crate::observation::{Answer, Observation, Place, Question, Round, STATUS, Source};
-use crate::value::{self, VARYING, is_blank};
-use crate::{Difference, Extent, Harm, History, Operation, Profile, References, Schedule};
+use crate::{Difference, Extent, Harm, History, Operation, Profile, References, Schedule, Value};
 
 /// The effort with which a difference is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +50,7 @@ pub fn judge(
     references: References<'_>,
     rigour: Rigour,
 ) -> Judgement {
+    let references = &|schedule: &Schedule| references(schedule).filter(|run| run.unread.is_subset(&profile.unread));
     let with = |noise: &Noise| {
         let run = noise.view(run);
         let nearest = nearest::find(&run, history, noise, references)?;
@@ -143,8 +143,9 @@ impl Case<'_> {
 
     fn of_reply(&self, mismatch: &Mismatch, question: Question, is_confirmed: bool) -> Option<Finding> {
         let (place, [lacks, adds]) = (&mismatch.group.0, mismatch.fields());
-        let has_status =
-            |row: &Row, answer: Answer| row.iter().any(|(path, code)| path == STATUS && code == answer.code());
+        let has_status = |row: &Row, answer: Answer| {
+            row.iter().any(|(path, code)| path == STATUS && code.text() == Some(answer.code()))
+        };
         let failed = self.failed_write(question);
         if question.round == Round::Retry {
             let is_blocked = has_status(&adds, Answer::Error) || has_status(&adds, Answer::Conflict);
@@ -157,8 +158,8 @@ impl Case<'_> {
         }
         let writer = self.profile.writers(place).next_back().map(|(writer, _)| writer);
         let is_written = |path: &String| self.profile.writers(place).any(|(_, effect)| effect.paths.contains(path));
-        let is_missed = |(path, value): &(String, String)| {
-            !is_blank(value) && (mismatch.actual.is_none() || path == STATUS || is_written(path))
+        let is_missed = |(path, value): &(String, Value)| {
+            !value.is_blank() && (mismatch.actual.is_none() || path == STATUS || is_written(path))
         };
         let (harm, is_reliable) = if mismatch.expected.is_none() {
             return self.of_excess(mismatch, is_confirmed).map(|(harm, _, write)| (harm, true, write));
@@ -167,7 +168,7 @@ impl Case<'_> {
             (if is_number { Harm::Wrong } else { Harm::Lost }, true)
         } else {
             // In a text, a second item mostly adds words that are there already.
-            let is_copy = |field: &&(String, String)| {
+            let is_copy = |field: &&(String, Value)| {
                 is_written(&field.0) && mismatch.expected.as_ref().is_some_and(|row| row.binary_search(field).is_ok())
             };
             let is_repetition = lacks.is_empty() && 2 * adds.iter().filter(is_copy).count() >= adds.len();
@@ -216,8 +217,7 @@ impl Case<'_> {
         let views = self.nearest.bounds.iter().flat_map(Bounds::views);
         let is_new = |mismatch: &Mismatch| {
             let rows = || views.clone().filter_map(|view| view.groups.get(&mismatch.group)).flat_map(BTreeMap::keys);
-            let is_text =
-                |value: &str| !is_blank(value) && !value.starts_with(VARYING) && value::number(value).is_none();
+            let is_text = |value: &Value| value.text().is_some() && !value.is_blank() && value.number().is_none();
             mismatch.fields()[1].iter().any(|field| is_text(&field.1) && rows().all(|row| !row.contains(field)))
         };
         let mut written = self.nearest.candidate.mismatches.iter();
@@ -257,14 +257,14 @@ impl Case<'_> {
     /// Judges a stored item with other values. Returns `None` unless a lost or a repeated write explains one of them.
     fn of_change(&self, mismatch: &Mismatch) -> Option<Finding> {
         let (place, [lacks, adds]) = (&mismatch.group.0, mismatch.fields());
-        let number = |row: &Row, path: &String| value::number(&row.iter().find(|field| field.0 == *path)?.1);
+        let number = |row: &Row, path: &String| row.iter().find(|field| field.0 == *path)?.1.number();
         let present: BTreeSet<&String> =
-            adds.iter().filter(|(_, value)| !is_blank(value)).map(|(path, _)| path).collect();
+            adds.iter().filter(|(_, value)| !value.is_blank()).map(|(path, _)| path).collect();
         self.profile.writers(place).rev().find_map(|(write, effect)| {
             let is_ahead =
                 |(path, grows): (&String, &bool)| Some((number(&adds, path)? > number(&lacks, path)?) == *grows);
-            let is_emptied = |(path, value): &(String, String)| {
-                !is_blank(value) && effect.paths.contains(path) && !present.contains(path)
+            let is_emptied = |(path, value): &(String, Value)| {
+                !value.is_blank() && effect.paths.contains(path) && !present.contains(path)
             };
             let is_stale = adds.iter().any(|field| effect.overwrites.contains(field)) || lacks.iter().any(is_emptied);
             let harm = match effect.counters.iter().find_map(is_ahead) {

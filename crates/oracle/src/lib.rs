@@ -37,7 +37,7 @@ pub use observation::{Answer, Observation, Place, Question, Round, Source};
 pub use profile::{Profile, Workload};
 pub use race::Race;
 pub use schedule::{Doubt, Extent, History, Look, Operation, Pass, Schedule};
-pub use value::VARYING;
+pub use value::Value;
 
 /// Makes the fault-free run of a schedule. Returns `None` if that run cannot follow it.
 pub type References<'a> = &'a dyn Fn(&Schedule) -> Option<std::sync::Arc<Observation>>;

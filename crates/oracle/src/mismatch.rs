@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::noise::{Count, Group, Row, View};
 use crate::observation::{Place, Source};
-use crate::value::number;
+use crate::value::Value;
 
 /// Number of excess items among which a missing one looks for the most similar.
 const CANDIDATES: usize = 64;
@@ -27,8 +27,8 @@ impl Mismatch {
     /// Returns each path with its expected and its actual value, if the rows differ only in numbers.
     pub(crate) fn numbers(&self) -> Option<Vec<(String, f64, f64)>> {
         let [lacks, adds] = self.fields();
-        let pair = |((path, expected), (other, actual)): (&(String, String), &(String, String))| {
-            (path == other).then_some((path.clone(), number(expected)?, number(actual)?))
+        let pair = |((path, expected), (other, actual)): (&(String, Value), &(String, Value))| {
+            (path == other).then_some((path.clone(), expected.number()?, actual.number()?))
         };
         (lacks.len() == adds.len() && !adds.is_empty()).then(|| lacks.iter().zip(&adds).map(pair).collect())?
     }
@@ -62,7 +62,7 @@ impl Mismatch {
 
     /// Returns whether its rows differ only by the descriptions of parents at `changed` places.
     fn follows_parents(&self, run: &View, changed: &BTreeSet<Place>) -> bool {
-        let is_link = |(path, _): &(String, String)| {
+        let is_link = |(path, _): &(String, Value)| {
             run.links.get(&(self.group.0.clone(), path.clone())).is_some_and(|parent| changed.contains(parent))
         };
         self.expected.is_some() && self.actual.is_some() && self.fields().iter().flatten().all(is_link)
@@ -70,9 +70,9 @@ impl Mismatch {
 }
 
 /// Returns the fields that a row has more often than the `other`. Both are sorted.
-fn surplus(row: &[(String, String)], other: &[(String, String)]) -> Row {
+fn surplus(row: &[(String, Value)], other: &[(String, Value)]) -> Row {
     let mut other = other.iter().peekable();
-    let is_surplus = |field: &&(String, String)| {
+    let is_surplus = |field: &&(String, Value)| {
         while other.next_if(|theirs| theirs < field).is_some() {}
         other.next_if_eq(field).is_none()
     };

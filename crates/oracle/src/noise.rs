@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observation::{Item, Observation, Place, Question, Source};
-use crate::value::{VARYING, are_equal_steps, is_blank, relative_day, steady_day};
+use crate::value::{Value, are_equal_steps, is_blank, steady_day};
 
 /// The characters between the segments of a name or a path.
 const SEPARATORS: [char; 4] = [' ', ':', '/', '.'];
 
 /// The paths and the values of an item, in their order.
-pub type Row = Vec<(String, String)>;
+pub type Row = Vec<(String, Value)>;
 
 /// The items that are compared with each other.
 pub(crate) type Group = (Place, Option<Question>);
@@ -73,6 +73,13 @@ fn counted<'a>(values: Option<&Vec<(Option<Question>, &'a str)>>) -> BTreeMap<&'
     counts
 }
 
+/// Returns the items of two runs, without the replies to questions that only one has answered.
+fn comparable([one, other]: [&Observation; 2]) -> [impl Iterator<Item = &Item>; 2] {
+    [(one, other), (other, one)].map(|(own, other)| {
+        own.items.iter().filter(|item| item.question.is_none_or(|question| other.answered.contains(&question)))
+    })
+}
+
 impl Noise {
     /// Learns the vocabulary from runs that have all done the same kinds of work.
     pub(crate) fn new(runs: &[&Observation]) -> Self {
@@ -87,7 +94,7 @@ impl Noise {
 
     /// Learns from two runs of the same schedule.
     pub(crate) fn learn(&mut self, runs: [&Observation; 2]) {
-        let [ours, theirs] = runs.map(|run| self.sizes(run));
+        let [ours, theirs] = comparable(runs).map(|items| self.sizes(items));
         let places = ours.keys().chain(theirs.keys()).filter(|place| ours.get(place) != theirs.get(place));
         self.ignored.extend(places.cloned());
         self.learn_values(runs);
@@ -104,7 +111,7 @@ impl Noise {
     }
 
     fn learn_up_to(&mut self, most: Variation, runs: [&Observation; 2]) {
-        let [ours, theirs] = runs.map(|run| self.values(run));
+        let [ours, theirs] = comparable(runs).map(|items| self.values(items));
         for field in ours.keys().chain(theirs.keys()).filter(|field| ours.get(field) != theirs.get(field)) {
             let [our_presence, their_presence] = [&ours, &theirs].map(|all| {
                 let values = all.get(field).into_iter().flatten();
@@ -134,7 +141,7 @@ impl Noise {
 
     /// Keeps the fields that two `changes` move by the same amount. They are counters, even if the amount is random.
     pub(crate) fn keep_counters(&mut self, changes: [[&Observation; 2]; 2]) {
-        let [first, second] = changes.map(|states| states.map(|state| self.values(state)));
+        let [first, second] = changes.map(|states| states.map(|state| self.values(&state.items)));
         let step = |[before, after]: &[Values<'_>; 2], field: &Field| {
             let sum = |all: &Values<'_>| {
                 all.get(field).into_iter().flatten().flat_map(|(_, value)| value.parse::<f64>()).sum::<f64>()
@@ -167,7 +174,7 @@ impl Noise {
         (run, passes): (&Observation, usize),
         others: &Observation,
     ) {
-        let [idle, ours, theirs] = [idle, run, others].map(|run| self.values(run));
+        let [idle, ours, theirs] = [idle, run, others].map(|run| self.values(&run.items));
         for field in ours.keys() {
             let [idle, ours, theirs] = [&idle, &ours, &theirs].map(|all| counted(all.get(field)));
             let recurs =
@@ -192,22 +199,22 @@ impl Noise {
     /// Returns whether a row only records a time, perhaps for one parent, as a heartbeat does.
     pub(crate) fn is_mark_of_time(&self, place: &Place, row: &Row) -> bool {
         let is_time = |path: &String| self.fields.get(place).and_then(|all| all.get(path)) == Some(&Variation::Time);
-        let ids: Vec<&String> = row.iter().filter(|(path, _)| !is_time(path)).map(|(_, value)| value).collect();
-        let (own, parents): (Vec<&String>, Vec<&String>) = ids.iter().partition(|id| **id == VARYING);
-        ids.len() < row.len() && own.len() <= 1 && parents.len() <= 1 && ids.iter().all(|id| id.starts_with(VARYING))
+        let ids: Vec<&Value> = row.iter().filter(|(path, _)| !is_time(path)).map(|(_, value)| value).collect();
+        let (own, parents): (Vec<&Value>, Vec<&Value>) = ids.iter().partition(|id| ***id == Value::Varying);
+        ids.len() < row.len() && own.len() <= 1 && matches!(parents[..], [] | [Value::Parent(_)])
     }
 
-    fn sizes(&self, run: &Observation) -> BTreeMap<Place, usize> {
+    fn sizes<'a>(&self, items: impl Iterator<Item = &'a Item>) -> BTreeMap<Place, usize> {
         let mut sizes = BTreeMap::new();
-        for item in &run.items {
+        for item in items {
             *sizes.entry(self.place(&item.place)).or_default() += 1;
         }
         sizes
     }
 
-    fn values<'a>(&self, run: &'a Observation) -> Values<'a> {
+    fn values<'a>(&self, items: impl IntoIterator<Item = &'a Item>) -> Values<'a> {
         let mut all = Values::new();
-        for item in &run.items {
+        for item in items {
             let place = self.place(&item.place);
             for (path, value) in &item.fields {
                 all.entry((place.clone(), self.path(&place, path))).or_default().push((item.question, value));
@@ -231,12 +238,12 @@ impl Noise {
                 }
                 let shown = match variation {
                     Some(Variation::Presence) => continue,
-                    Some(Variation::Time) if !is_blank(value) => relative_day(value, run.date),
+                    Some(Variation::Time) if !is_blank(value) => Value::of_time(value, run.date),
                     Some(_) if !is_blank(value) => {
                         let parent = parents.get(&(&place, &*path, value));
-                        parent.map_or_else(|| VARYING.into(), String::clone)
+                        parent.cloned().unwrap_or(Value::Varying)
                     }
-                    _ => value.into(),
+                    _ => Value::Text(value.into()),
                 };
                 row.push((path, shown));
             }
@@ -267,22 +274,24 @@ impl Noise {
     }
 
     /// Describes the row to which each value of each followed foreign key refers.
-    fn parents<'a>(&'a self, run: &'a Observation) -> BTreeMap<(&'a Place, &'a str, &'a str), String> {
+    fn parents<'a>(&'a self, run: &'a Observation) -> BTreeMap<(&'a Place, &'a str, &'a str), Value> {
         let mut all = BTreeMap::new();
         for ((child, column), ((parent, key), changed)) in &self.links {
             for item in run.items.iter().filter(|item| item.place == *parent) {
                 let Some((_, id)) = item.fields.iter().find(|(path, _)| path == key) else { continue };
                 let fields = self.fields_of(run, item, parent);
                 let lasting = fields.filter(|(path, _, variation)| variation.is_none() && !changed.contains(path));
-                let values: Vec<&str> = lasting.map(|(_, value, _)| value).collect();
-                all.insert((child, &**column, &**id), format!("{VARYING}({})", values.join(", ")));
+                all.insert(
+                    (child, &**column, &**id),
+                    Value::Parent(lasting.map(|(_, value, _)| value.into()).collect()),
+                );
             }
         }
         all
     }
 
     /// Returns a place without the values in its name. Only keys and lists have any.
-    fn place(&self, place: &Place) -> Place {
+    pub(crate) fn place(&self, place: &Place) -> Place {
         match place.source {
             Source::Schema | Source::Table(_) | Source::Call => place.clone(),
             source => Place { source, name: self.shape(&place.name) },

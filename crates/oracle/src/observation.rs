@@ -49,7 +49,8 @@ impl Source {
         matches!(self, Self::Key(_))
     }
 
-    pub(crate) const fn is_reply(self) -> bool {
+    /// Returns whether it is the reply to a step.
+    pub const fn is_reply(self) -> bool {
         matches!(self, Self::Reply(_))
     }
 }
@@ -126,6 +127,8 @@ pub struct Observation {
     pub(crate) answered: BTreeSet<Question>,
     /// The servers whose data is unknown.
     pub(crate) unread: BTreeSet<u32>,
+    /// For each receiver, the number of calls whose meaning is unknown.
+    pub(crate) unreadable: BTreeMap<u32, usize>,
     /// The columns that their server counts up, and those that refer to them.
     pub(crate) serials: BTreeMap<Place, BTreeSet<String>>,
     /// Each column that refers to another one, with that one.
@@ -187,6 +190,11 @@ impl Observation {
     /// Notes that the data of a server could not be read.
     pub fn add_unread(&mut self, server: u32) {
         self.unread.insert(server);
+    }
+
+    /// Counts a call whose meaning is unknown, and whose `receiver` shows its effect nowhere.
+    pub fn add_unreadable_call(&mut self, receiver: u32) {
+        *self.unreadable.entry(receiver).or_default() += 1;
     }
 
     /// Adds a call to another service. A backlog can travel in one call, so each line or element of its `body` counts alone.

@@ -6,8 +6,7 @@ use std::time::Duration;
 use crate::mismatch::{Mismatch, mismatches};
 use crate::noise::{Noise, View};
 use crate::observation::{Observation, Place, Source};
-use crate::value::number;
-use crate::{Look, Operation, Pass, References, Schedule};
+use crate::{Look, Operation, Pass, References, Schedule, Value};
 
 /// Number of passes from which a recurring value is no coincidence.
 const SAMPLE: usize = 3;
@@ -29,6 +28,10 @@ pub struct Profile {
     pub(crate) noise: Noise,
     /// The places that each write changes.
     pub(crate) effects: BTreeMap<Operation, BTreeMap<Place, Effect>>,
+    /// The receivers of the unreadable calls that each write causes.
+    pub(crate) unreadable: BTreeSet<(Operation, u32)>,
+    /// The servers that no run can read. A reference that lacks another one is useless.
+    pub(crate) unread: BTreeSet<u32>,
 }
 
 /// The change of one place by one write.
@@ -39,7 +42,7 @@ pub(crate) struct Effect {
     /// The paths of the fields that it adds, changes or removes.
     pub(crate) paths: BTreeSet<String>,
     /// The fields that it overwrites, with their earlier values.
-    pub(crate) overwrites: BTreeSet<(String, String)>,
+    pub(crate) overwrites: BTreeSet<(String, Value)>,
     /// The numbers among them, each with whether it grows.
     pub(crate) counters: BTreeMap<String, bool>,
 }
@@ -51,8 +54,9 @@ impl Effect {
         self.adds |= change.actual.is_none();
         self.removes |= change.expected.is_none();
         if change.actual.is_some() && change.expected.is_some() {
-            let new: BTreeMap<&String, f64> = new.iter().filter_map(|(path, new)| Some((path, number(new)?))).collect();
-            let growth = |(path, old): &(String, String)| Some((path.clone(), *new.get(path)? > number(old)?));
+            let new: BTreeMap<&String, f64> =
+                new.iter().filter_map(|(path, new)| Some((path, new.number()?))).collect();
+            let growth = |(path, old): &(String, Value)| Some((path.clone(), *new.get(path)? > old.number()?));
             self.counters.extend(old.iter().filter_map(growth));
             self.overwrites.extend(old);
         }
@@ -84,12 +88,13 @@ impl Workload {
 
 impl Profile {
     /// Makes five references, and about one more for each write. Each gives its background work the time for `settling`.
-    /// Returns `None` if a fault-free run fails.
+    /// Returns `None` if a fault-free run fails, or if only some can read a server.
     pub fn learn(workloads: &[Workload], settling: Duration, references: References<'_>) -> Option<Self> {
         // An unfinished pass can leave data with a fixed name, which stops the next one.
         let (lengths, usual) = [Workload::stages, Workload::whole].into_iter().find_map(|lengths| {
             Some((lengths, references(&schedule(workloads, 1, |workload| lengths(workload).repeat(SAMPLE)))?))
         })?;
+        let references = |schedule: &Schedule| references(schedule).filter(|run| run.unread == usual.unread);
         let sample =
             |first: usize, count: usize| schedule(workloads, first as u64, |workload| lengths(workload).repeat(count));
         let varied = references(&Schedule { is_varied: true, ..sample(1, SAMPLE) })?;
@@ -109,7 +114,7 @@ impl Profile {
             noise.learn_serials(&idle, (&usual, SAMPLE), &others);
         }
 
-        let mut effects = BTreeMap::new();
+        let (mut effects, mut unreadable) = (BTreeMap::new(), BTreeSet::new());
         for (index, Workload { client, writes, .. }) in workloads.iter().enumerate() {
             // One client's pass can need the data of another. The earlier clients are the likelier writers.
             let after = |steps: usize| {
@@ -120,25 +125,30 @@ impl Profile {
                     };
                     references(&schedule(workloads, 1, length))
                 };
-                with(&workloads[..index]).or_else(|| with(workloads)).map(|run| noise.view(&run))
+                with(&workloads[..index]).or_else(|| with(workloads))
             };
             let mut before = None;
             for step in (0..writes.len()).filter(|step| writes[*step]) {
                 let (earlier, later) = (before.take().or_else(|| after(step)), after(step + 1));
-                let changes = earlier.zip(later.as_ref()).map(|(earlier, later)| effects_between(&earlier, later));
-                effects.insert(Operation { client: *client, step }, changes.unwrap_or_default());
+                let (write, mut changes) = (Operation { client: *client, step }, BTreeMap::new());
+                if let Some((earlier, later)) = earlier.zip(later.as_ref()) {
+                    changes = effects_between(&noise.view(&earlier), &noise.view(later));
+                    let more = later.unreadable.iter().filter(|(to, count)| earlier.unreadable.get(to) < Some(count));
+                    unreadable.extend(more.map(|(receiver, _)| (write, *receiver)));
+                }
+                effects.insert(write, changes);
                 // A read can have effects too, which belong to no write.
                 before = later.filter(|_| writes.get(step + 1) == Some(&true));
             }
         }
-        let mut profile = Self { noise, effects };
+        let mut profile = Self { noise, effects, unreadable, unread: usual.unread.clone() };
         profile.ignore_caches(&usual);
         profile.follow_links([&usual, &varied]);
         Some(profile)
     }
 
     pub(crate) fn follow_links(&mut self, runs: [&Observation; 2]) {
-        let Self { noise, effects } = self;
+        let Self { noise, effects, .. } = self;
         noise.follow_links(runs, |place| {
             let changes = effects.values().filter_map(|places| places.get(place));
             changes.flat_map(|effect| &effect.overwrites).map(|(path, _)| path.clone()).collect()
@@ -161,6 +171,16 @@ impl Profile {
     /// Returns each write with the places at which it shows.
     pub fn evidence(&self) -> impl Iterator<Item = (Operation, Vec<&Place>)> {
         self.effects.iter().map(|(operation, places)| (*operation, places.keys().collect()))
+    }
+
+    /// Returns each write with each machine that it calls in a way that cannot be compared.
+    pub fn unreadable_calls(&self) -> impl Iterator<Item = (Operation, u32)> {
+        self.unreadable.iter().copied()
+    }
+
+    /// Returns the place of the evidence for a table or a key.
+    pub fn place_of(&self, stored: &Place) -> Place {
+        self.noise.place(stored)
     }
 
     /// Returns the paths in a place of which only the presence is compared, because they depend on chance or on the time.

@@ -144,6 +144,32 @@ fn passes() -> impl Strategy<Value = Vec<(usize, bool)>> {
         .prop_map(|parts| <[_; 3]>::from(parts).concat())
 }
 
+#[test]
+fn reference_that_has_seen_less_excuses_nothing() {
+    let question = |pass| Question { operation: Operation { client: CLIENT, step: PAY }, pass, round: Round::Read };
+    let observe = |passes: &[Pass], is_blind: bool| {
+        let mut observation = Observation::default();
+        for pass in passes.iter().filter(|pass| pass.acknowledged > ORDER && !is_blind) {
+            observation.add_row(Source::Table(0), "orders", &[format!("n={}", pass.number)], &[]);
+            observation.add_reply(question(Some(pass.number)), Answer::Success, "found");
+        }
+        is_blind.then(|| observation.add_unread(0));
+        observation
+    };
+    // Only the references with a pause, and the varied one of the history, are blind.
+    let references = |schedule: &Schedule| {
+        let has_pause = schedule.passes.iter().any(|pass| pass.at > Duration::from_secs(60));
+        Some(Arc::new(observe(&schedule.passes, has_pause || schedule.is_varied && schedule.passes.len() == 2)))
+    };
+    let workload = Workload { client: CLIENT, writes: vec![true, false], interval: Duration::from_secs(1) };
+    let profile = Profile::learn(&[workload], Duration::from_secs(120), &references).unwrap();
+    assert_eq!(profile.evidence().map(|(_, places)| places.len()).sum::<usize>(), 2);
+    let (history, _) = history(&[(PAY + 1, false); 2]);
+    let judged = [2, 1]
+        .map(|kept| judge(&observe(&history.passes[..kept], false), &history, &profile, &references, Rigour::Confirm));
+    assert_eq!(judged.each_ref().map(harms), [vec![], vec![Harm::Lost]]);
+}
+
 fn harms(judgement: &Judgement) -> Vec<Harm> {
     judgement.differences.iter().filter(|difference| difference.is_reliable).map(|difference| difference.harm).collect()
 }

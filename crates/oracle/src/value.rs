@@ -1,7 +1,7 @@
-//! Reads a value as a number or as a time. Only the noise decides whether a field has times.
+//! [`Value`]: the part of a stored text that is compared. Only the noise decides whether a field has times.
 
-/// Begins the text that stands for a value which varies between runs.
-pub const VARYING: &str = "…";
+use std::fmt;
+
 /// The units of a numeric time in one second.
 const UNITS: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
 const DAY: f64 = 86_400.0;
@@ -11,6 +11,60 @@ const DAWN: f64 = 19_020.0;
 const DELAY_MAX: i64 = 900;
 /// With a wrong unit, a time lies more days than this from its run.
 const DAYS_MAX: f64 = 10_000.0;
+
+/// The value of a field, without its noise.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Value {
+    /// It is the same in each run.
+    Text(String),
+    /// Only its presence is known.
+    Varying,
+    /// A time, as the number of days from the date of its run. A fault delays work by minutes, but a repeated extension adds days.
+    Day(i64),
+    /// A generated ID, as the lasting values of the row that it names.
+    Parent(Vec<String>),
+}
+
+impl Value {
+    /// Reads a time in a run with this `date`.
+    pub(crate) fn of_time(text: &str, date: i64) -> Self {
+        day_of(text, date).map_or(Self::Varying, Self::Day)
+    }
+
+    /// Returns its text, unless that varies.
+    pub fn text(&self) -> Option<&str> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
+    /// Returns whether it tells nothing but its presence.
+    pub fn is_anonymous(&self) -> bool {
+        match self {
+            Self::Text(_) => false,
+            Self::Varying => true,
+            Self::Day(day) => *day == 0,
+            Self::Parent(values) => values.is_empty(),
+        }
+    }
+
+    pub(crate) fn is_blank(&self) -> bool {
+        self.text().is_some_and(is_blank)
+    }
+
+    pub(crate) fn number(&self) -> Option<f64> {
+        if let Self::Day(day) = self { Some(*day as f64) } else { self.text()?.parse().ok() }
+    }
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) => f.write_str(text),
+            Self::Day(day) if *day != 0 => write!(f, "…{day:+} days"),
+            Self::Parent(values) if !values.is_empty() => write!(f, "…({})", values.join(", ")),
+            _ => f.write_str("…"),
+        }
+    }
+}
 
 /// Returns whether a value says that there is none.
 pub(crate) fn is_blank(value: &str) -> bool {
@@ -43,20 +97,6 @@ fn unix_time(text: &str) -> Option<i64> {
     Some(((days * 24 + hour) * 60 + minute) * 60)
 }
 
-/// Returns the text that stands for a time. A fault delays work by minutes, but a repeated extension adds days.
-pub(crate) fn relative_day(value: &str, date: i64) -> String {
-    day_of(value, date).filter(|day| *day != 0).map_or_else(|| VARYING.into(), |day| format!("{VARYING}{day:+} days"))
-}
-
-/// Returns the number in a value of a view, which for a time is its day.
-pub(crate) fn number(value: &str) -> Option<f64> {
-    match value.strip_prefix(VARYING) {
-        Some("") => Some(0.0),
-        Some(days) => days.strip_suffix(" days")?.parse().ok(),
-        None => value.parse().ok(),
-    }
-}
-
 /// Returns whether two changes of a number are the same, apart from rounding.
 pub(crate) fn are_equal_steps(first: f64, second: f64) -> bool {
     (first - second).abs() < first.abs() * 1e-6
@@ -68,7 +108,7 @@ mod tests {
 
     #[test]
     fn time_counts_from_the_date_of_its_run_in_any_unit() {
-        let days = |value: &str, date: i64| number(&relative_day(value, date));
+        let days = |value: &str, date: i64| Value::of_time(value, date).number();
         for value in ["2026-01-31 00:03:00.5+00", "2026-01-30T23:59:55Z", "1769817600", "1769817600123456"] {
             assert_eq!(days(value, 1_767_225_600), Some(30.0), "{value}");
         }

@@ -103,8 +103,8 @@ pub struct Observations {
     pub settled_from: Option<Time>,
     /// The samples for which the search has asked.
     pub samples: Vec<Sample>,
-    /// All failures that the built-in checks have found in the run. Its own failure comes first, if it is one of them.
-    pub findings: Vec<(Failure, Defect)>,
+    /// All failures of the run, the main one first, once a search has judged it. Those of built-in checks have a defect.
+    pub findings: Vec<(Failure, Option<Defect>)>,
 }
 
 /// The state of a system after its workload and its background work, and before the last questions of its clients.

@@ -7,13 +7,13 @@ use super::{Case, HELD, OWN, Order, Outcome, RIVAL, Side};
 use crate::mismatch::Mismatch;
 use crate::noise::{Group, Row, View};
 use crate::observation::{KEY, Source};
-use crate::value::{are_equal_steps, number};
+use crate::value::{Value, are_equal_steps};
 use crate::{Difference, Harm};
 
-/// A path in a group of items; `None` for the column that has one empty value for each item.
+/// A path in a group of items; `None` for the column that has one value for each item.
 type Column = (Group, Option<String>);
 /// The number of occurrences of each value.
-type Values = BTreeMap<String, usize>;
+type Values = BTreeMap<Value, usize>;
 
 /// A view with its columns.
 struct Table {
@@ -27,7 +27,7 @@ impl Table {
         for (group, rows) in view.groups.iter().filter(|((_, question), _)| *question != Some(OWN)) {
             for (row, count) in rows {
                 let fields = row.iter().map(|(path, value)| (Some(path.clone()), value.clone()));
-                for (path, value) in fields.chain([(None, String::new())]) {
+                for (path, value) in fields.chain([(None, Value::Varying)]) {
                     *columns.entry((group.clone(), path)).or_default().entry(value).or_default() += count.sure;
                 }
             }
@@ -40,13 +40,13 @@ impl Table {
     }
 
     /// Returns the values that it has more often than the `other`.
-    fn surplus<'a>(&'a self, other: &'a Self, column: &'a Column) -> impl Iterator<Item = &'a String> {
-        let is_surplus = |(value, count): &(&String, &usize)| Some(*count) > other.values(column).get(*value);
+    fn surplus<'a>(&'a self, other: &'a Self, column: &'a Column) -> impl Iterator<Item = &'a Value> {
+        let is_surplus = |(value, count): &(&Value, &usize)| Some(*count) > other.values(column).get(*value);
         self.values(column).iter().filter(is_surplus).map(|(value, _)| value)
     }
 
     fn sum(&self, column: &Column) -> f64 {
-        self.values(column).iter().filter_map(|(value, count)| Some(number(value)? * *count as f64)).sum()
+        self.values(column).iter().filter_map(|(value, count)| Some(value.number()? * *count as f64)).sum()
     }
 }
 
@@ -136,8 +136,9 @@ impl<'a> Columns<'a> {
 
     /// Returns whether a group has gained a row of a kind that no serial order writes, such as the log of a conflict.
     fn has_new_kind_of_row(&self, group: &Group) -> bool {
-        let words = |value: &String| -> BTreeSet<String> {
-            let all = value.split(|c: char| !c.is_alphanumeric());
+        let words = |value: &Value| -> BTreeSet<String> {
+            let text = value.to_string();
+            let all = text.split(|c: char| !c.is_alphanumeric());
             all.filter(|word| !word.is_empty() && !word.contains(char::is_numeric)).map(Into::into).collect()
         };
         let has_new_word = |(column, values): (&Column, &Values)| {
@@ -179,7 +180,7 @@ impl<'a> Columns<'a> {
             };
             if alone.iter().any(|side| side.values(&column) == ours) {
                 // If the race has also sent the usual value, the two sides have merely made up values, and one of them stays.
-                let was_sent = |value: &String| (case.race.has_sent)(&column.0.0, value);
+                let was_sent = |value: &Value| value.text().is_some_and(|text| (case.race.has_sent)(&column.0.0, text));
                 let is_made_up =
                     may_be_made_up(&column, usual[0], alone) && usual[0].surplus(&self.race, &column).all(was_sent);
                 if harm == Harm::Wrong || !is_made_up {
@@ -197,7 +198,7 @@ impl<'a> Columns<'a> {
         let mut names = self.race.values(&(group.clone(), Some(KEY.into()))).keys();
         path.as_ref().is_some_and(|path| path != KEY)
             && !(ours == 0 || has_fewer && self.case.has_tables())
-            && !names.any(|name| self.case.race.counters.contains(name))
+            && !names.any(|name| self.case.race.is_counter(name))
     }
 
     /// Finds a column that both sides have changed, although in a serial order the second changes nothing.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use crate::mismatch::{Mismatch, mismatches};
 use crate::noise::{Noise, View};
 use crate::observation::{Answer, KEY, Observation, Place, Question, Round, Source};
-use crate::{Difference, Harm, Operation};
+use crate::{Difference, Harm, Operation, Value};
 use columns::Columns;
 
 /// The index of the side that is held.
@@ -161,6 +161,10 @@ impl Race<'_> {
         Ok([(self.references)(order(HELD))?, (self.references)(order(RIVAL))?])
     }
 
+    fn is_counter(&self, key: &Value) -> bool {
+        self.counters.iter().any(|name| key.text() == Some(name))
+    }
+
     fn has(&self, side: Side) -> bool {
         self.sides.contains(&side)
     }
@@ -266,9 +270,8 @@ impl<'a> Case<'a> {
         let is_expected = |mismatch: &Mismatch| {
             let is_other_key = || mismatch.fields().iter().flatten().any(|(path, _)| path == KEY);
             // A cache can drop any key, and a rate limiter also counts a refused request.
-            let is_counter = || {
-                mismatch.actual.iter().flatten().any(|(path, name)| path == KEY && self.race.counters.contains(name))
-            };
+            let is_counter =
+                || mismatch.actual.iter().flatten().any(|(path, name)| path == KEY && self.race.is_counter(name));
             mismatch.group.0.source.is_key() && (has_tables && is_other_key() || has_refusal && is_counter())
         };
         self.mismatches(other, has_refusal).into_iter().filter(|mismatch| !is_expected(mismatch)).collect()

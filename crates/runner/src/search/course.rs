@@ -43,7 +43,7 @@ pub(super) fn describe_causes(
     }
     // No single event leads to a difference from another run.
     let is_of_comparison = !best.listing.races.explanation.is_empty()
-        || best.listing.observations.findings.iter().any(|(found, _)| found.process.is_none());
+        || best.listing.observations.findings.iter().any(|(found, defect)| defect.is_some() && found.process.is_none());
     let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();

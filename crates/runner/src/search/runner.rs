@@ -15,6 +15,7 @@ use std::time::Instant;
 
 use super::debug;
 use super::exhaust::Judge;
+use super::findings::Key;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -26,7 +27,6 @@ use crate::protocols;
 use tumult_base::{OrderBy, Seed};
 use tumult_interpose::ReusableThread;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
-use tumult_scenario::defect::Defect;
 use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
 /// Maximum number of threads that make runs, whatever the user asks for.
@@ -53,8 +53,8 @@ pub(crate) struct Runner<'a> {
     pub(super) passes_over_unsupported: bool,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
-    /// The defect that is the failure of a run with several findings.
-    pub(super) wanted: Option<Defect>,
+    /// The finding that is the failure of a run with several.
+    pub(super) wanted: Option<Key>,
     /// Compares each disturbed run with its references, which have none.
     pub(super) judge: Option<Arc<Judge>>,
     /// Makes the runs that need their own process.

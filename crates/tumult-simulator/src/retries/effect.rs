@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use tumult_base::{fixed_words, shortened};
-use tumult_oracle::{Baseline, Difference, Observation, Source, VARYING};
+use tumult_oracle::{Baseline, Difference, Observation, Source, Value};
 use tumult_scenario::data::{Data, DataInternals as _, Row};
 
 /// Maximum number of characters of a row in a finding.
@@ -51,7 +51,7 @@ impl Effect {
     pub(super) fn overlaps(&self, other: &Self) -> bool {
         let are_alike = |ours: &Difference, theirs: &Difference| match (&ours.actual, &theirs.actual) {
             (Some(ours), Some(theirs)) => {
-                ours == theirs || ours.iter().any(|field| field.1 != VARYING && theirs.contains(field))
+                ours == theirs || ours.iter().any(|field| !field.1.is_anonymous() && theirs.contains(field))
             }
             (ours, theirs) => ours == theirs,
         };
@@ -82,9 +82,9 @@ impl fmt::Display for Effect {
         let Some(Difference { place, expected, actual, .. }) = self.0.first() else {
             return f.write_str("changed nothing");
         };
-        let column = |(path, value): &(String, String)| {
+        let column = |(path, value): &(String, Value)| {
             let name = path.strip_prefix('.')?.trim_start_matches('.');
-            Some(if name.is_empty() { value.clone() } else { format!("{name}={value}") })
+            Some(if name.is_empty() { value.to_string() } else { format!("{name}={value}") })
         };
         let [old, new] = [expected, actual]
             .map(|row| Some(shortened(&row.as_ref()?.iter().filter_map(column).collect::<Vec<_>>().join(", "), SHOWN)));

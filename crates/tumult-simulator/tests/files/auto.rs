@@ -150,6 +150,43 @@ fn each_loss_in_a_run_is_a_finding() {
 }
 
 #[test]
+fn violation_of_a_declared_check_hides_no_other_loss() {
+    let verified = "[[workload]]\nname = 'other'\nevery = '1s'\n\
+                    setup = [{ http = 'http://web:8000/login/', expect = '(?<session>.+)' }]\n\
+                    request = { http = 'http://web:8000/{session}/other-{n}', send = 'third' }\n\
+                    verify = { http = 'http://web:8000/{session}/other-{n}', expect = 'third' }\n";
+    let ran = search(&(notes("unsynced") + verified), &[("TUMULT_FOCUS", "GET")]);
+    let found = findings(&ran);
+    let symptoms = found["list"].as_array().unwrap().iter().map(|finding| finding["key"]["symptom"].as_str().unwrap());
+    let mut losses: Vec<&str> = symptoms.filter(|symptom| symptom.starts_with("LOST_EFFECT")).collect();
+    losses.sort_unstable();
+    losses.dedup();
+    let unverified = "LOST_EFFECT `GET /{session}/{n}` does not reflect an acknowledged write";
+    assert_eq!(losses, [unverified, "LOST_EFFECT acknowledged requests can be read back"], "{}", ran.report);
+    assert!(ran.report.contains(&format!("this run also has {unverified}")), "{}", ran.report);
+}
+
+#[test]
+fn each_violated_invariant_is_a_finding() {
+    let invariant = |key: &str| {
+        format!("{{ id = 'HAS_{key}', title = 'kept', query.redis = 'exists {key}', min = 1, holds = 'at-end' }}")
+    };
+    let text = format!(
+        "title = 'notes'\nphases = {{ warmup = '0s', baseline = '2s', during = '3s' }}\ninvariants = [{}, {}]\n\
+         [[machines]]\nname = 'db'\ncommand = 'redis-server --protected-mode no --hz 1'\nserver = 'redis://db'\nrestart = 'always'\n\
+         [[workload]]\nname = 'user'\nevery = '1s'\nsetup = [{{ redis = 'mset A 1 B 1', server = 'db' }}]\n\
+         request = {{ redis = 'ping' }}",
+        invariant("A"),
+        invariant("B"),
+    );
+    let ran = search(&text, &[FAIL_FAST]);
+    let found = findings(&ran);
+    let checks: Vec<&Value> =
+        found["list"].as_array().expect(&ran.report).iter().map(|finding| &finding["check"]).collect();
+    assert!(["HAS_A", "HAS_B"].iter().all(|id| checks.iter().any(|check| check == id)), "{}", ran.report);
+}
+
+#[test]
 fn row_of_the_page_after_a_redirect_is_no_part_of_the_write() {
     let text = changed(&races::file("order/{n}", "redirect"), "search = 'races'", "spare = ['db', 'web']");
     assert_clean(&search(&text, &[FAIL_FAST]));
@@ -174,19 +211,31 @@ fn call_that_fails_after_its_work_leaves_nothing_half_done() {
     assert_clean(&search(&text, &[("TUMULT_FOCUS", "COMMIT")]));
 }
 
+/// Searches a shop that calls a bank. Its flow can have a `read`.
+fn shop_with_bank(options: &str, read: &str, limit: (&str, &str)) -> Ran {
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/charges.py");
+    let text = format!(
+        "title = 'charges'\nspare = ['bank', 'shop']\nphases = {{ warmup = '0s', baseline = '3s', during = '4s' }}\n\
+         [[machines]]\nname = ['bank', 'shop']\ncommand = 'python3 -S charges.py {{machine}} {options}'\n\
+         files.'/charges.py' = '{source}'\nready.port = 8000\n\
+         [[workload]]\nname = 'user'\nevery = '1s'\n\
+         request = [{{ http = 'http://shop:8000/{{n}}', method = 'POST' }}, {read}]"
+    );
+    search(&text, &[FAIL_FAST, limit])
+}
+
+#[test]
+fn call_in_another_protocol_needs_a_read_from_its_receiver() {
+    let shop = |read: &str| shop_with_bank("private same-key", read, ("TUMULT_TIME", "1ms"));
+    let (unseen, seen) = (shop(""), shop("{ http = 'http://bank:8000/{n}' }"));
+    let message = "inconclusive: charges: the calls of `POST /{n}` to bank cannot be compared";
+    assert!(unseen.code == 1 && unseen.report.contains(message), "{}", unseen.report);
+    assert!(seen.code == 0, "{}", seen.report);
+}
+
 #[test]
 fn repeated_call_fails_unless_it_has_the_same_key_or_its_receiver_shows_that_it_was_ignored() {
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/charges.py");
-    let shop = |options: &str, read: &str| {
-        let text = format!(
-            "title = 'charges'\nspare = ['bank', 'shop']\nphases = {{ warmup = '0s', baseline = '3s', during = '4s' }}\n\
-             [[machines]]\nname = ['bank', 'shop']\ncommand = 'python3 -S charges.py {{machine}} {options}'\n\
-             files.'/charges.py' = '{source}'\nready.port = 8000\n\
-             [[workload]]\nname = 'user'\nevery = '1s'\n\
-             request = [{{ http = 'http://shop:8000/{{n}}', method = 'POST' }}, {read}]"
-        );
-        search(&text, &[FAIL_FAST, ("TUMULT_FOCUS", "POST")])
-    };
+    let shop = |options: &str, read: &str| shop_with_bank(options, read, ("TUMULT_FOCUS", "POST"));
     for options in ["", "new-key"] {
         shop(options, "").assert_finding("DUPLICATED", "one request repeats its `POST /*`");
     }

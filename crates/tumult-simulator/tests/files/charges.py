@@ -5,6 +5,7 @@ import os
 import sys
 
 OPTIONS = set(sys.argv[1:])
+PROTOCOL = "BANK/1" if "private" in OPTIONS else "HTTP/1.1"
 charges: dict[str, set[str]] = {}
 
 
@@ -21,7 +22,7 @@ def shop(method: str, path: str, _: str) -> str:
         connection = _socket.socket()
         try:
             connection.connect((b"bank", 8000))
-            connection.sendall(f"{method} {path} HTTP/1.1\r\n{header}\r\n".encode())
+            connection.sendall(f"{method} {path} {PROTOCOL}\r\n{header}\r\n".encode())
             if " 200 " in (reply := connection.recv(4096).decode()) or reply and "deaf" in OPTIONS:
                 return reply.split()[-1]
         except OSError:

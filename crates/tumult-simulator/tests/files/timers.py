@@ -13,6 +13,7 @@ import time
 OPTIONS = set(sys.argv[1:])
 # After a restart, the correct twins can need longer than a brief audit waits, but less than the lifetime of their data.
 LEASE = 15
+LIFETIME = 5 if "brief" in OPTIONS else 30
 
 
 def store(name: str) -> None:
@@ -38,7 +39,7 @@ def answer(method: str, name: str) -> int:
             return 204 if "optimistic" in OPTIONS else 503
         return 204
     times = [at for at, in jobs.execute("SELECT at FROM jobs WHERE name = ?", (name,))]
-    return 204 if any(time.time() < at + 30 and (at > started or time.time() > leased) for at in times) else 404
+    return 204 if any(time.time() < at + LIFETIME and (at > started or time.time() > leased) for at in times) else 404
 
 
 def remind() -> None:

@@ -14,6 +14,13 @@ fn reply_is_read_before_its_data_expires() {
 }
 
 #[test]
+fn data_that_expires_before_the_first_look_gives_no_pass() {
+    let ran = search("timers.py", "codes brief", &format!("{KILLS}\nfocus = 'GET'"), &["POST", "GET"]);
+    let message = "inconclusive: stores: the data of `POST /{n}` vanishes from `GET /{n}`";
+    assert!(ran.code == 1 && ran.report.contains(message), "{}", ran.report);
+}
+
+#[test]
 fn key_is_read_before_it_expires() {
     let keys = "servers = [{ name = 'db', kind = 'redis', options.hz = 1 }]\nspare = ['db', 'web']\nallow = ['serial-services']";
     search("timers.py", "keys optimistic", keys, &["POST"]).assert_finding("LOST_EFFECT", "code:");

@@ -2,6 +2,7 @@
 //!
 //! *Must never* reword a title. The `symptom` of a failure mode can name it, and version 1 of known findings is read by it.
 
+use tumult_runtime::runtime::plain_checks::{FAILED_TEST, UNPLANNED};
 use tumult_scenario::defect::{Defect, Sign};
 
 /// A machine or a flow does not work again.
@@ -16,6 +17,9 @@ pub const PARTIAL_EFFECT: &str = "PARTIAL_EFFECT";
 pub const DUPLICATED: &str = "DUPLICATED";
 /// All of them, the gravest first.
 pub const CHECKS: [&str; 5] = [NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, DUPLICATED];
+
+/// The checks that stand for any failure of a plain test, and for any crash in an experiment file.
+pub(in crate::search) const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, UNPLANNED.0];
 
 /// Each sign with its check and its title, which has at most one of its facts.
 const TITLES: [(Sign, &str, &str); 21] = [

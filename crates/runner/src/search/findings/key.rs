@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::checks::defect_in;
+use super::checks::{CATCH_ALLS, defect_in};
 use crate::search::former_names::current_wording;
 use crate::search::handles::Handle;
+use crate::secrets::masked_value;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::audit::Stop;
 use tumult_scenario::defect::Defect;
 use tumult_scenario::fault::FaultKind;
@@ -69,6 +71,24 @@ impl Key {
             && (other.work.is_none() || self.work == other.work)
             && self.class.zip(other.class).is_none_or(|(ours, theirs)| ours == theirs)
             && self.stop <= other.stop
+    }
+
+    /// Returns the part of a failure's text that identifies its bug.
+    pub(in crate::search) fn symptom_of(failure: &Failure) -> String {
+        let failure = masked_value(failure);
+        if failure.invariant().is_some_and(|id| CATCH_ALLS.contains(&id)) {
+            failure.detailed_symptom()
+        } else {
+            failure.symptom()
+        }
+    }
+
+    /// Returns whether a `failure`, which may have a `defect`, is this finding under any fault.
+    pub(in crate::search) fn names(&self, failure: &Failure, defect: Option<&Defect>) -> bool {
+        match &self.defect {
+            Some(ours) => defect.is_some_and(|theirs| ours.covers(theirs)),
+            None => Self::symptom_of(failure) == self.symptom,
+        }
     }
 
     /// Returns whether the `other` finding has lost much more.

@@ -34,7 +34,7 @@ pub(super) use case::Case;
 use schedule::Schedule;
 pub(super) use survey::Survey;
 use trial::Trial;
-use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::judge::Obligation;
 use tumult_base::{VecMap, counted};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Audit;
@@ -109,10 +109,8 @@ impl Search {
         let search = SearchOptions { skips_random_faults: true, crash_states, ..config.search.clone() };
         let run = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         if let Some(judge) = &runner.judge {
-            let mut omissions = Ledger::default();
-            config.search.timing = judge.timings.of_undisturbed(runner, (&config, &run), &mut omissions);
-            let mut evidence = judge.remember(runner, &config, &run);
-            evidence.add(omissions);
+            config.search.timing = judge.timings.of_undisturbed(runner, &config, &run);
+            let evidence = judge.remember(runner, &config, &run);
             self.state.ledger().add(evidence);
         }
         (SimConfig { plan: Some(run.plan.clone()), ..config }, run)

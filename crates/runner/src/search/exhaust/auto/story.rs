@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::trial::{defect_of, symptom_of};
+use super::trial::defect_of;
 use super::{Auto, Case};
 use crate::search::builder::Search;
 use crate::search::findings::{Finding, Key, Part, Standing};
@@ -36,8 +36,7 @@ impl Auto<'_> {
         if search.symptoms.is_some() {
             return (finding, None);
         }
-        let runner =
-            Runner { wanted: finding.key.defect.clone(), ..self.runner.without_stopping(self.runner.deadline) };
+        let runner = Runner { wanted: Some(finding.key.clone()), ..self.runner.without_stopping(self.runner.deadline) };
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
         let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, &finding.key) {
             let failure = run.failure.as_ref().expect("it has the symptom");
@@ -46,8 +45,8 @@ impl Auto<'_> {
             let standing = search.known.standing_of(&smaller.key).unwrap_or(Standing::New);
             (Finding { standing, runs, ..smaller }, alone.digest(0, &case.config, run))
         } else {
-            let own =
-                run.filter(|run| run.failure.as_deref().is_some_and(|main| symptom_of(main) == finding.key.symptom));
+            let own = run
+                .filter(|run| run.failure.as_deref().is_some_and(|main| Key::symptom_of(main) == finding.key.symptom));
             (finding, own.unwrap_or_else(|| alone.digest(0, config, runner.run_one(config, false, Padding::NONE))))
         };
         let folder = search
@@ -81,10 +80,7 @@ impl Auto<'_> {
                 case.condition = crash.condition(lost);
             }
             let run = runner.run_one(&case.config, false, Padding::NONE);
-            let is_same = |failure: &Failure| match (&key.defect, defect_of(&run, failure)) {
-                (Some(wanted), found) => found.is_some_and(|found| wanted.covers(&found)),
-                (None, _) => symptom_of(failure) == key.symptom,
-            };
+            let is_same = |failure: &Failure| key.names(failure, defect_of(&run, failure).as_ref());
             run.failure.as_ref().is_some_and(is_same).then_some((case, run))
         };
         let mut fails = |kept: &[PlannedFault]| {

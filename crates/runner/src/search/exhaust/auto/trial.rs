@@ -5,14 +5,14 @@ use super::{Auto, Case};
 use crate::search::State;
 use crate::search::census::headline;
 use crate::search::exhaust::caused_failure::trigger_of;
-use crate::search::findings::checks::NO_RECOVERY;
+use crate::search::findings::checks::{CATCH_ALLS, NO_RECOVERY};
 use crate::search::findings::{FaultClass, Finding, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
 use crate::search::token::Token;
 use crate::secrets::{masked, masked_value};
 use tumult_base::judge::Obligation;
-use tumult_runtime::runtime::plain_checks::{self, FAILED_TEST, UNPLANNED};
+use tumult_runtime::runtime::plain_checks;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
 use tumult_scenario::defect::{Defect, Sign};
@@ -29,9 +29,6 @@ const REVIEWED: [(Obligation, &str); 6] = [
     (Obligation::Sample, "Sample"),
 ];
 
-/// The checks that stand for any failure of a plain test, and for any crash in an experiment file.
-const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, UNPLANNED.0];
-
 pub(super) struct Trial {
     pub(super) run: RunDigest,
     /// One for each failure, or else one for each warning.
@@ -41,16 +38,23 @@ pub(super) struct Trial {
 impl Auto<'_> {
     /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
     pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
-        let is_suspicion = run.listing.observations.findings.iter().any(|(_, defect)| may_pass_with_time(defect))
-            || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some();
-        let findings = self.findings_of(case, &mut run);
+        let is_suspicion =
+            run.listing.observations.findings.iter().flat_map(|(_, defect)| defect).any(may_pass_with_time)
+                || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some();
+        let mut findings = self.findings_of(case, &mut run);
         if is_suspicion
             && case.config.search.audit == Some(Audit::Brief)
             && !findings.iter().all(|it| self.has_seen(it))
         {
             let mut patient = case.clone();
             patient.config.search.audit = Some(Audit::Patient);
-            return self.judge(&patient, self.runner.run_one(&patient.config, false, Padding::NONE));
+            let trial = self.judge(&patient, self.runner.run_one(&patient.config, false, Padding::NONE));
+            // A declared check has a deadline of its own, so more time cannot excuse its violation.
+            findings.retain(|finding| finding.key.defect.is_none() && finding.standing != Standing::Review);
+            let is_repeated = |own: &Finding| trial.findings.iter().any(|other| other.id == own.id);
+            if run.failure.is_none() || findings.iter().all(is_repeated) {
+                return trial;
+            }
         }
         Trial { run: self.search.digest(self.passed.len() as u64, &case.config, run), findings }
     }
@@ -112,7 +116,7 @@ impl Auto<'_> {
             }
             _ => (failure.invariant(), failure.to_string()),
         };
-        let finding = self.finding(case, run, (&symptom_of(failure), defect, is_ambiguous), &text, Standing::New);
+        let finding = self.finding(case, run, (&Key::symptom_of(failure), defect, is_ambiguous), &text, Standing::New);
         Finding { check: check.map(str::to_owned), ..finding }
     }
 
@@ -170,15 +174,5 @@ const fn may_pass_with_time(defect: &Defect) -> bool {
 /// Returns the facts about a failure of a run, if a built-in check has found it.
 pub(super) fn defect_of(run: &RunOutcome, failure: &Failure) -> Option<Defect> {
     let (_, defect) = run.listing.observations.findings.iter().find(|(found, _)| found == failure)?;
-    Some(masked_value(defect).into_owned())
-}
-
-/// Returns the part of a failure's text that identifies its bug.
-pub(super) fn symptom_of(failure: &Failure) -> String {
-    let failure = masked_value(failure);
-    if failure.invariant().is_some_and(|id| CATCH_ALLS.contains(&id)) {
-        failure.detailed_symptom()
-    } else {
-        failure.symptom()
-    }
+    masked_value(defect).into_owned()
 }

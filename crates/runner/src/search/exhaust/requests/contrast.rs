@@ -1,7 +1,7 @@
 //! Says how the data after a race or a start differs from that of its reference, as in "`a.b` is `1` instead of `2`".
 
 use tumult_base::{counted, shortened};
-use tumult_oracle::{Difference, Row, Source, VARYING};
+use tumult_oracle::{Difference, Row, Source};
 
 use crate::secrets::masked;
 
@@ -41,7 +41,7 @@ pub(super) fn contrast(
     // In a text, each word has its own path.
     let values = |row: &'_ Row| -> Vec<String> {
         let own = row.iter().filter(|(other, _)| other == path || !path.starts_with('.'));
-        own.map(|(_, value)| masked(value)).take(SHOWN).collect()
+        own.map(|(_, value)| masked(&value.to_string())).take(SHOWN).collect()
     };
     let (field, [ours, theirs]) = (subject(path), [actual, expected].map(values));
     match [listed(&ours, &theirs), listed(&theirs, &ours)] {
@@ -52,9 +52,9 @@ pub(super) fn contrast(
 }
 
 fn described(row: &Row) -> String {
-    let columns = row.iter().filter(|(_, value)| value != VARYING).filter_map(|(path, value)| {
+    let columns = row.iter().filter(|(_, value)| !value.is_anonymous()).filter_map(|(path, value)| {
         let name = path.strip_prefix('.')?;
-        Some(if name.is_empty() { value.clone() } else { format!("{name}={value}") })
+        Some(if name.is_empty() { value.to_string() } else { format!("{name}={value}") })
     });
     shortened(&masked(&columns.collect::<Vec<_>>().join(" ")), 2 * VALUE_MAX)
 }

@@ -1,4 +1,4 @@
-//! [`Judge`]: the only place at which a search changes the verdict of a finished run.
+//! [`Judge`]: revises the verdict of a finished run by its references.
 //!
 //! *Must never* expect anything that does not hold without faults, or excuse a failure that no reference shares.
 
@@ -17,7 +17,7 @@ use crate::secrets::masked_value;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::{OrderBy, Time};
 use tumult_oracle::Baseline;
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, intern_str};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, intern_str, plain_checks};
 use tumult_scenario::defect::Defect;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
@@ -90,7 +90,11 @@ impl Judge {
 pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: Vec<Anomaly>) {
     let rank = |anomaly: &Anomaly| CHECKS.iter().position(|id| *id == heading(&anomaly.defect).0);
     anomalies.order_by(|anomaly| (anomaly.review.is_some(), rank(anomaly)));
-    let mut findings: Vec<(Failure, Defect)> = vec![];
+    let mut findings = run.listing.observations.findings.clone();
+    let known = findings.len().max(run.failure.iter().len());
+    if findings.is_empty() {
+        findings.extend(own_failures(run).map(|failure| (failure, None)));
+    }
     for Anomaly { defect, what, review, at, process } in anomalies {
         if let Some(subject) = review {
             run.ledger.miss(Obligation::Outcome, &subject, &|| what.clone());
@@ -99,26 +103,39 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
         let (id, title) = heading(&defect);
         let cause = Cause::Violation { id, title: intern_str(&title), what, site: String::new() };
         let failure = Failure { cause, at: at.unwrap_or(run.ended_at), process };
-        if !findings.iter().any(|(_, other)| other.covers(&defect)) && fails_for(run, &failure) {
-            findings.push((failure, defect));
+        if !findings.iter().flat_map(|(_, other)| other).any(|other| other.covers(&defect)) && fails_for(run, &failure)
+        {
+            findings.push((failure, Some(defect)));
         }
     }
-    let is_wanted = |(failure, defect): &(Failure, Defect)| {
-        runner.symptoms.is_some_and(|bug| bug.match_failure(failure))
-            || runner.wanted.as_ref().is_some_and(|wanted| wanted.covers(&masked_value(defect)))
-    };
-    let wanted = findings.iter().position(is_wanted);
-    if findings.is_empty() {
+    if findings.len() == known {
         return;
     }
+    let is_wanted = |(failure, defect): &(Failure, Option<Defect>)| {
+        runner.symptoms.is_some_and(|bug| run.failure.is_none() && bug.match_failure(failure))
+            || runner.wanted.as_ref().is_some_and(|key| key.names(failure, masked_value(defect).as_ref().as_ref()))
+    };
+    let wanted = findings.iter().position(is_wanted);
     findings[..=wanted.unwrap_or(0)].rotate_right(1);
     let others: Vec<String> = findings[1..].iter().map(|(failure, _)| failure.symptom()).collect();
     if let (Cause::Violation { what, .. }, false) = (&mut findings[0].0.cause, others.is_empty()) {
         what.extend(["\nthis run also has ", &others.join(", and ")]);
     }
-    run.failure.get_or_insert_with(|| findings[0].0.clone());
-    run.listing.observations.findings.extend(findings);
+    run.failure = Some(findings[0].0.clone());
+    run.listing.observations.findings = findings;
     run.ledger = run.ledger.only_allowances();
+}
+
+/// Returns the failure of a run, and the violations of other invariants that an experiment file declares.
+fn own_failures(run: &RunOutcome) -> impl Iterator<Item = Failure> {
+    let is_further = |other: &Failure| {
+        let is_declared = |id| !CHECKS.contains(&id) && plain_checks::ALL.iter().all(|check| check.0 != id);
+        !run.listing.observations.flows.is_empty()
+            && other.invariant().is_some_and(is_declared)
+            && run.failure.as_ref().is_some_and(|main| main.invariant() != other.invariant())
+            && run.ledger.fails_run(Event::Violation, &other.to_string())
+    };
+    run.failure.clone().into_iter().chain(run.violations.iter().map(Failure::from).filter(is_further))
 }
 
 /// Records a failure in the ledger of a run, and returns whether the run does not allow it.

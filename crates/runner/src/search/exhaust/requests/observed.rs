@@ -75,9 +75,18 @@ fn add_calls(observation: &mut Observation, run: &RunOutcome, Range { start, end
         .flatten()
         .collect();
     let (mut keys, mut answers) = (BTreeSet::new(), BTreeMap::new());
-    let is_call =
-        |call: &&Exchange| call.is_http && (start..end).contains(&call.sent) && !clients.contains(&call.sender);
-    for call in all.iter().filter(is_call).filter(|call| has_arrived(run, call)) {
+    let is_call = |call: &&Exchange| (start..end).contains(&call.sent) && !clients.contains(&call.sender);
+    let (calls, others): (Vec<&Exchange>, Vec<&Exchange>) = all.iter().filter(is_call).partition(|call| call.is_http);
+    let routes: VecSet<(u32, u32)> = others.iter().map(|call| (call.receiver, call.sender)).collect();
+    let is_store = |machine| run.listing.observations.last_state.iter().any(|state| state.dumps.contains_key(machine));
+    for Exchange { receiver, .. } in others {
+        // A machine between two services is a broker, whose messages show in the work of their consumer.
+        let is_broker = routes.iter().filter(|route| route.0 == *receiver).count() > 1;
+        if !shows_effects.contains(receiver) && !is_store(receiver) && !is_broker {
+            observation.add_unreadable_call(*receiver);
+        }
+    }
+    for call in calls.into_iter().filter(|call| has_arrived(run, call)) {
         let (Some(name), Some(main)) = (name_of(call).filter(|name| !is_read(name)), main_message(call)) else {
             continue;
         };

@@ -12,7 +12,7 @@ use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
 use tumult_base::message::{Operation, Verb};
 use tumult_base::{Time, VecSet, fixed_words};
-use tumult_oracle::{Baseline, Difference, Harm, Observation, Source};
+use tumult_oracle::{Baseline, Difference, Harm, Observation, Source, Value};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::{ConditionInternals as _, Plan, PlannedFault, What, When};
@@ -106,7 +106,9 @@ impl Judge {
             // The fault has also changed the work of the clients.
             let workload = self.workload(runner, config);
             differences.retain(|Difference { place, actual, .. }| {
-                let is_new_null = |field: &(String, String)| field.1 == "NULL" && !baseline.has_value(place, field);
+                let is_new_null = |(path, value): &(String, Value)| {
+                    value.text() == Some("NULL") && !baseline.has_value(place, path, "NULL")
+                };
                 let is_idle =
                     |workload: &Baseline| workload.has_items(place) && workload.places().all(|other| other != place);
                 place.source == Source::Schema

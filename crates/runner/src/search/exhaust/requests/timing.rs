@@ -10,9 +10,8 @@ use super::references::{References, run_plainly, unrecorded};
 use super::shape::main_message;
 use crate::search::exhaust::plain;
 use crate::search::runner::Runner;
-use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{VecMap, fixed_words};
-use tumult_oracle::{Look, Pass, Schedule};
+use tumult_oracle::{self as oracle, Look, Operation, Pass, Schedule, Source};
 use tumult_scenario::audit::{Answer, Audit, Flow, Reading};
 use tumult_scenario::data::{Data, Row};
 use tumult_scenario::fault::{FaultKind, Plan, PlannedFault};
@@ -31,8 +30,15 @@ pub(in crate::search) struct Timings(References<Learned>);
 #[derive(Clone, Debug, Default)]
 struct Learned {
     timing: Timing,
-    /// Whether other data vanishes too, which no audit can look at in time.
-    is_incomplete: bool,
+    /// The places whose data vanishes, each with a time that it is known to outlast.
+    vanishing: Vec<(oracle::Place, Duration)>,
+}
+
+impl Learned {
+    /// Notes data that vanishes. Without a `lifetime` on which a run can rely, it may be gone at once.
+    fn add_vanishing(&mut self, source: Source, name: &str, lifetime: Option<Duration>) {
+        self.vanishing.push((oracle::Place { source, name: name.into() }, lifetime.unwrap_or_default()));
+    }
 }
 
 /// A part of a system that can change.
@@ -48,20 +54,20 @@ enum Place {
 type Changes = BTreeMap<Place, BTreeSet<usize>>;
 
 impl Timings {
-    /// Returns the timing for the cases of a search, and notes the losses that it cannot show.
+    /// Returns the timing for the cases of a search.
     pub(in crate::search) fn of_undisturbed(
         &self,
         runner: &Runner<'_>,
-        (config, run): (&SimConfig, &RunOutcome),
-        ledger: &mut Ledger,
+        config: &SimConfig,
+        run: &RunOutcome,
     ) -> Option<Box<Timing>> {
-        let Learned { timing, is_incomplete } = self.learned(runner, config, run)?;
-        let length = length_of(run);
-        let shortest = timing.keys.values().copied().chain(timing.reads.values().map(|expiry| expiry.lifetime)).min();
-        if is_incomplete || shortest.is_some_and(|lifetime| lifetime <= length) {
-            ledger.meet(Obligation::Omissions, "the loss of some data that expires", 1);
-        }
-        fitted(timing, run)
+        fitted(self.learned(runner, config, run)?.timing, run)
+    }
+
+    /// Returns the places whose data can be gone before the first look of an audit.
+    pub(super) fn fleeting(&self, runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome) -> Vec<oracle::Place> {
+        let all = self.learned(runner, config, run).into_iter().flat_map(|learned| learned.vanishing);
+        all.filter(|(_, lifetime)| *lifetime <= length_of(run)).map(|(place, _)| place).collect()
     }
 
     /// Returns the settings with which a disturbed run must be repeated, because it had another timing than it needs. A token
@@ -152,7 +158,7 @@ impl Survey<'_> {
         }
         let idle = self.run(None, times())?;
         let (usual, mut learned, mut effects) = (changes_of(&idle), Learned::default(), BTreeSet::new());
-        let (mut keys, mut deletions) = (VecMap::<u32, Vec<(String, usize)>>::new(), BTreeSet::new());
+        let (mut keys, mut deletions) = (VecMap::<u32, Vec<(String, usize)>>::new(), Vec::new());
         changes.retain(|place, _| !usual.contains_key(place));
         for (place, mut indices) in changes {
             let (first, last) = (*indices.first()?, *indices.last()?);
@@ -171,7 +177,8 @@ impl Survey<'_> {
                             && self.outlasts(last, |sample| {
                                 sample.replies.get(&read).is_some_and(|(reading, _)| !expiry.is_gone(reading))
                             });
-                        learned.is_incomplete |= !is_watched;
+                        let source = Source::Reply(Operation { client: read.0, step: read.1 });
+                        learned.add_vanishing(source, "", is_watched.then_some(expiry.lifetime));
                         learned.timing.reads.extend(is_watched.then_some((read, expiry)));
                     }
                 }
@@ -187,7 +194,7 @@ impl Survey<'_> {
                     let [old, new] = [last - 1, last].map(|index| rows(&samples[index], server, &name));
                     let is_table = data_of(&samples[last], server).is_some_and(|data| !data.may_be_cache);
                     if is_table && new.len() < old.len() {
-                        deletions.extend(indices.pop_last());
+                        deletions.extend(indices.pop_last().map(|index| (index, server, name)));
                     }
                 }
                 Place::Call(..) => {}
@@ -195,14 +202,25 @@ impl Survey<'_> {
             effects.append(&mut indices);
         }
         for (server, keys) in keys {
-            let (name, end) = keys.into_iter().min_by_key(|(_, end)| *end)?;
-            let is_watched = self.outlasts(end, |sample| expires(sample, server, &name));
-            learned.is_incomplete |= !is_watched;
-            learned.timing.keys.extend(is_watched.then(|| (server, time(end - 1))));
+            let (name, end) = keys.iter().min_by_key(|(_, end)| *end)?;
+            let lifetime = self.outlasts(*end, |sample| expires(sample, server, name)).then(|| time(end - 1));
+            for (name, _) in &keys {
+                learned.add_vanishing(Source::Key(server), name, lifetime);
+                learned.add_vanishing(Source::Queue(server), name, lifetime);
+            }
+            learned.timing.keys.extend(lifetime.map(|lifetime| (server, lifetime)));
         }
         // A row that leaves its table without another effect has expired. Its removal is a job too.
-        learned.is_incomplete |= learned.timing.reads.is_empty() && !deletions.is_subset(&effects);
-        let last_job = effects.union(&deletions).copied().filter(|index| *index <= LAST_AWAITED).max();
+        for (index, server, table) in &deletions {
+            if learned.timing.reads.is_empty() && !effects.contains(index) {
+                learned.add_vanishing(Source::Table(*server), table, None);
+            }
+        }
+        let last_job = effects
+            .into_iter()
+            .chain(deletions.iter().map(|(index, ..)| *index))
+            .filter(|index| *index <= LAST_AWAITED)
+            .max();
         learned.timing.delay = last_job.map_or(Duration::ZERO, time);
         Some(learned)
     }

@@ -1,9 +1,10 @@
 //! The checks of a workload that need no declaration. They compare a disturbed run with fault-free ones.
 //!
-//! The evidence comes from the `flows` of the clients. `recovery` checks that machines start and flows work again. If the
+//! The `evidence` for each write comes from the `flows` of the clients. `recovery` checks that machines start and flows work again. If the
 //! clients can `replay` the schedules of a `history`, the oracle gets these references, and otherwise only the `whole` undisturbed
 //! run. `wording` and `statements` describe the result.
 
+mod evidence;
 pub(in crate::search::exhaust) mod flows;
 mod history;
 mod recovery;
@@ -22,14 +23,15 @@ pub(super) use replay::Replays;
 use statements::Statements;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Time, VecMap, VecSet};
-use tumult_oracle::{Observation, Rigour, Schedule, Source};
+use tumult_oracle::{Difference, Observation, Rigour, Schedule};
+use tumult_runtime::runtime::Failure;
 use tumult_scenario::audit::{Audit, Flow};
 use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 use wording::Wording;
 
-const NO_PROFILE: &str = "the data was not compared, because a flow fails in a short run without faults; let each pass work without earlier ones";
+const NO_PROFILE: &str = "the data was not compared, because a flow fails or a store cannot be read in a short run without faults; let each pass work without earlier ones";
 
 /// The behaviour of the undisturbed run.
 #[derive(Debug)]
@@ -98,50 +100,18 @@ impl Judge {
                 u64::from(!places.is_empty()),
             );
         } else if usual.state.is_none() && !has_failing_flow(run) {
-            self.record_evidence((runner, &config), &usual, run.listing.races.test.has_no_checks, &mut ledger);
+            self.record_evidence((runner, &config), &usual, run, &mut ledger);
         }
         ledger
     }
 
-    /// Records the places at which each write shows. One that shows nowhere needs a declared check.
-    fn record_evidence(
-        &self,
-        (runner, config): (&Runner<'_>, &SimConfig),
-        usual: &Usual,
-        has_no_checks: bool,
-        ledger: &mut Ledger,
-    ) {
-        const FIX: &str =
-            "read its data back in a later step, and mark reads other than `GET` with `only_reads = true`";
-        let Some(profile) = self.replays.profile(runner, config, &usual.flows) else {
-            let obligation = if has_no_checks { Obligation::Evidence } else { Obligation::Comparison };
-            return ledger.miss(obligation, "", &|| NO_PROFILE.into());
-        };
-        let wording = Wording { flows: &usual.flows, usual };
-        for (write, places) in profile.evidence() {
-            let needs_evidence = has_no_checks && wording.flow(write).steps[write.step].status < Some(400);
-            let (write, mut names) = (wording.step(write), vec![]);
-            for place in places {
-                let varying: Vec<&str> = profile.varying(place).filter_map(|path| path.strip_prefix('.')).collect();
-                let is_listed = matches!(place.source, Source::Table(_)) && !varying.is_empty();
-                let except =
-                    if is_listed { format!(" (without the values of {})", varying.join(", ")) } else { String::new() };
-                names.push(format!("`{}`{except}", wording.place(place)));
-            }
-            names.dedup();
-            if !names.is_empty() {
-                ledger.meet(Obligation::Compared, &format!("`{write}` by {}", names.join(" and ")), 1);
-            } else if needs_evidence {
-                ledger.miss(Obligation::Evidence, write, &|| {
-                    format!("nothing shows whether `{write}` takes effect; {FIX}")
-                });
-            }
-        }
-    }
-
-    /// Revises the verdict of a run that has passed its own checks despite a fault of the search.
+    /// Revises the verdict of a run with a fault of the search. If the run has continued after a violation, that hides nothing.
     pub(super) fn audit(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
-        let is_due = run.failure.is_none() && run.plan.iter().any(PlannedFault::is_searched);
+        let observed = &run.listing.observations;
+        let is_whole = |failure: &Failure| failure.invariant().is_some() && !observed.flows.is_empty();
+        let is_due = observed.findings.is_empty()
+            && run.failure.as_ref().is_none_or(is_whole)
+            && run.plan.iter().any(PlannedFault::is_searched);
         let Some(audit) = config.search.audit.filter(|_| is_due) else { return };
         let config = undisturbed(config);
         let Some(usual) = self.usual.get(config.clone(), || Usual::of(&run_plainly(runner, &config))) else {
@@ -154,9 +124,11 @@ impl Judge {
             let calm_since = run.listing.observations.calm_since;
             anomalies.extend(flows.iter().filter_map(|flow| recovery::of_flow(flow, &usual, calm_since, audit)));
         }
-        // The data of a system that has not recovered says nothing more. Its outage is one finding, however many flows fail.
+        // The data of a system that has not recovered says nothing more. Its outage is one finding, however many flows and
+        // declared checks fail.
         if let Some(outage) = anomalies.iter().position(|anomaly| anomaly.review.is_none()) {
-            return record(runner, run, vec![anomalies.swap_remove(outage)]);
+            let outage = run.failure.is_none().then(|| anomalies.swap_remove(outage));
+            return record(runner, run, outage.into_iter().collect());
         }
         anomalies.extend(if usual.state.is_none() {
             self.compare((runner, &config), audit, &usual, run)
@@ -204,7 +176,10 @@ impl Judge {
         let wording = Wording { flows, usual };
         let nearest = judgement.differences.first().and_then(|_| reference(&judgement.nearest));
         let describe = |difference| Some(wording.anomaly(difference, &nearest.as_ref()?.replies));
-        let mut anomalies: Vec<Anomaly> = judgement.causes().filter_map(describe).collect();
+        // The `verify` or the `effects` of a client may have reported the harm to its writes already.
+        let reported = run.executables.requests.as_ref().map(|requests| requests.client);
+        let is_new = |difference: &&Difference| difference.operation.is_none_or(|write| Some(write.client) != reported);
+        let mut anomalies: Vec<Anomaly> = judgement.causes().filter(is_new).filter_map(describe).collect();
         if !judgement.is_complete {
             anomalies.push(undecided(format!(
                 "no reference was found for the {} requests that have failed",

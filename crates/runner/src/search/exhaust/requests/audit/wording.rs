@@ -4,7 +4,7 @@ use super::super::judge::Anomaly;
 use super::Usual;
 use crate::secrets::masked;
 use tumult_base::{VecMap, shortened};
-use tumult_oracle::{Difference, Harm, Operation, Place, Question, Round, Row, Source, VARYING};
+use tumult_oracle::{Difference, Harm, Operation, Place, Question, Round, Row, Source, Value};
 use tumult_scenario::audit::{Answer, Flow, Reading};
 use tumult_scenario::defect::{Defect, Sign};
 
@@ -115,14 +115,14 @@ pub(super) fn contrast(subject: &str, Difference { expected, actual, .. }: &Diff
 
 /// Lists the fields of a row that do not vary. The path of a word in a text says nothing to a reader.
 fn listed(row: &Row) -> String {
-    let fields = row.iter().filter(|(path, value)| !path.is_empty() && value != VARYING).take(FIELDS);
-    let field = |(path, value): &(String, String)| match path
+    let fields = row.iter().filter(|(path, value)| !path.is_empty() && !value.is_anonymous()).take(FIELDS);
+    let field = |(path, value): &(String, Value)| match path
         .strip_prefix('.')
         .and_then(|path| path.rsplit("[]").next())
         .map(|name| name.trim_start_matches('.'))
     {
         Some(name) if !name.is_empty() && !name.contains(' ') => format!("{name}={value}"),
-        _ => value.clone(),
+        _ => value.to_string(),
     };
     end_of(&fields.map(field).collect::<Vec<_>>().join(", "))
 }

@@ -1,0 +1,71 @@
+//! Records the places at which each write of a flow is compared, and the effects that no run can look at.
+
+use super::super::judge::Judge;
+use super::wording::Wording;
+use super::{NO_PROFILE, Usual};
+use crate::search::runner::Runner;
+use tumult_base::judge::{Ledger, Obligation};
+use tumult_oracle::{Place, Profile, Source};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+const ADD_READ: &str = "read its data back in a later step, and mark reads other than `GET` with `only_reads = true`";
+
+impl Judge {
+    /// Does that for the undisturbed `run`. An effect that is out of sight needs a declared check.
+    pub(super) fn record_evidence(
+        &self,
+        (runner, config): (&Runner<'_>, &SimConfig),
+        usual: &Usual,
+        run: &RunOutcome,
+        ledger: &mut Ledger,
+    ) {
+        let has_no_checks = run.listing.races.test.has_no_checks;
+        let unseen = if has_no_checks { Obligation::Evidence } else { Obligation::Comparison };
+        let Some(profile) = self.replays.profile(runner, config, &usual.flows) else {
+            return ledger.miss(unseen, "", &|| NO_PROFILE.into());
+        };
+        let wording = Wording { flows: &usual.flows, usual };
+        let fleeting: Vec<Place> =
+            self.timings.fleeting(runner, config, run).iter().map(|place| profile.place_of(place)).collect();
+        let is_fleeting = |place: &&Place| {
+            fleeting.iter().any(|other| other.source == place.source && (place.source.is_reply() || other == *place))
+        };
+        for (write, places) in profile.evidence() {
+            let (words, is_refused) = (wording.step(write), wording.flow(write).steps[write.step].status >= Some(400));
+            if places.is_empty() && has_no_checks && !is_refused {
+                ledger.miss(unseen, words, &|| format!("nothing shows whether `{words}` takes effect; {ADD_READ}"));
+            }
+            let (gone, lasting): (Vec<&Place>, Vec<&Place>) = places.into_iter().partition(is_fleeting);
+            for place in gone.into_iter().map(|place| wording.place(place)) {
+                ledger.miss(unseen, place, &|| {
+                    format!(
+                        "the data of `{words}` vanishes from `{place}` before a run can compare it; \
+                         keep it for five minutes in this test"
+                    )
+                });
+            }
+            let mut names: Vec<String> = lasting.into_iter().map(|place| name_of(place, &wording, &profile)).collect();
+            names.dedup();
+            if !names.is_empty() {
+                ledger.meet(Obligation::Compared, &format!("`{words}` by {}", names.join(" and ")), 1);
+            }
+        }
+        for (write, receiver) in profile.unreadable_calls() {
+            let (words, receiver) = (wording.step(write), &run.process_names[receiver as usize]);
+            ledger.miss(unseen, receiver, &|| {
+                format!(
+                    "the calls of `{words}` to {receiver} cannot be compared, because they are not plain HTTP; \
+                     read their effect from {receiver} in a later step"
+                )
+            });
+        }
+    }
+}
+
+/// Names a place, and the columns of which only the presence is compared.
+fn name_of(place: &Place, wording: &Wording<'_>, profile: &Profile) -> String {
+    let varying: Vec<&str> = profile.varying(place).filter_map(|path| path.strip_prefix('.')).collect();
+    let is_listed = matches!(place.source, Source::Table(_)) && !varying.is_empty();
+    let except = if is_listed { format!(" (without the values of {})", varying.join(", ")) } else { String::new() };
+    format!("`{}`{except}", wording.place(place))
+}
