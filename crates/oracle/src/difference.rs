@@ -1,5 +1,7 @@
 //! [`Difference`]: a harm that a comparison has found.
 
+use std::collections::BTreeSet;
+
 use crate::Operation;
 use crate::mismatch::Mismatch;
 use crate::noise::{Row, View};
@@ -42,6 +44,12 @@ pub struct Difference {
 }
 
 impl Difference {
+    /// Returns the names of the columns or of the keys of JSON that differ; `None` for a whole item, a status or a text.
+    pub fn fields(&self) -> Option<BTreeSet<String>> {
+        let all = self.expected.as_ref()?.iter().chain(self.actual.as_ref()?);
+        all.map(|(path, _)| Some(path.strip_prefix('.')?.to_owned())).collect()
+    }
+
     /// Describes a mismatch between the `views` of a run and of its reference.
     pub(crate) fn of(mismatch: &Mismatch, views: [&View; 2], harm: Harm, is_reliable: bool) -> Self {
         let ((place, question), [lacks, adds]) = (mismatch.group.clone(), mismatch.fields());

@@ -188,6 +188,9 @@ impl Case<'_> {
     fn of_data(&self, mismatch: &Mismatch, is_confirmed: bool) -> Option<Finding> {
         let place = &mismatch.group.0;
         let Some((first, _)) = self.profile.writers(place).next() else {
+            if mismatch.actual.as_ref().is_some_and(|row| self.run.cached.contains(&(place.clone(), row.clone()))) {
+                return Some((Harm::Lost, true, None));
+            }
             // A system also logs its errors, and keeps records about itself. Only the loss of its first data is notable.
             return (mismatch.actual.is_none() && place.source != Source::Call).then_some((Harm::Lost, false, None));
         };
@@ -205,11 +208,17 @@ impl Case<'_> {
         };
         // If the reads show no effect, the rest is a leftover. Around a call, a pending row is the usual design.
         let is_incomplete = if self.profile.shows_at(failed, Source::is_reply) {
-            harm == Harm::Lost
+            harm == Harm::Lost || mismatch.expected.is_none() && self.has_removed(failed, place)
         } else {
             !self.profile.shows_at(failed, |source| source == Source::Call) && !self.has_recorded_failure()
         };
         Some((Harm::Partial, is_reliable && is_incomplete, Some(failed)))
+    }
+
+    /// Returns whether a `failed` write has taken effect, and should so have removed an item from a place.
+    fn has_removed(&self, failed: Operation, place: &Place) -> bool {
+        self.doubts().any(|(step, _, extent)| step == failed && extent != Extent::Nothing)
+            && self.profile.writers(place).any(|(write, effect)| write == failed && effect.removes && !effect.adds)
     }
 
     /// Returns whether a row has a text that no reference has, such as the state of work that has been given up.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::noise::{Count, Group, Row, View};
-use crate::observation::{Place, Source};
+use crate::observation::{EXPIRES, Place, Source};
 use crate::value::Value;
 
 /// Number of excess items among which a missing one looks for the most similar.
@@ -106,6 +106,18 @@ impl View {
     }
 }
 
+/// Finds the cached rows that are as usual, but never expire. A cache may drop or keep any key, but it cannot do that.
+fn lost_expiries(run: &View, reference: &View) -> impl Iterator<Item = Mismatch> {
+    reference.cached.iter().filter_map(|(place, row)| {
+        let lasting = (place.clone(), row.iter().filter(|(path, _)| path != EXPIRES).cloned().collect());
+        (run.cached.contains(&lasting) && !reference.cached.contains(&lasting)).then(|| Mismatch {
+            group: (lasting.0, None),
+            expected: Some(row.clone()),
+            actual: Some(lasting.1),
+        })
+    })
+}
+
 /// Compares the groups that both runs have seen. An excess row is a changed one only if no `known` view has it.
 pub(crate) fn mismatches(run: &View, reference: &View, known: &[&View]) -> Vec<Mismatch> {
     let groups: BTreeSet<&Group> = run.groups.keys().chain(reference.groups.keys()).collect();
@@ -129,6 +141,7 @@ pub(crate) fn mismatches(run: &View, reference: &View, known: &[&View]) -> Vec<M
         all.extend(missing.into_iter().map(|row| mismatch(Some(row), None)));
         all.extend(foreign.into_iter().chain(others).map(|row| mismatch(None, Some(row))));
     }
+    all.extend(lost_expiries(run, reference));
     all.retain(|mismatch| !mismatch.follows_serials(run, reference));
     if !run.links.is_empty() {
         let parents: BTreeSet<Place> = run.links.values().cloned().collect();

@@ -25,6 +25,8 @@ pub(crate) struct Count {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct View {
     pub(crate) groups: BTreeMap<Group, BTreeMap<Row, Count>>,
+    /// The rows of the keys that may be a cache.
+    pub(crate) cached: BTreeSet<(Place, Row)>,
     pub(crate) answered: BTreeSet<Question>,
     pub(crate) unread: BTreeSet<u32>,
     /// The numbers in each serial field.
@@ -102,16 +104,23 @@ impl Noise {
 
     /// Learns from two runs whose numbers of items say nothing, because their work can differ.
     pub(crate) fn learn_values(&mut self, runs: [&Observation; 2]) {
-        self.learn_up_to(Variation::Presence, runs);
+        for (field, variation, _) in self.differing_fields(runs) {
+            self.add(field, variation);
+        }
     }
 
     /// Does the same only for the fields that both have equally often, and whose values look random.
     pub(crate) fn learn_random_values(&mut self, runs: [&Observation; 2]) {
-        self.learn_up_to(Variation::Values, runs);
+        for (field, variation, is_random) in self.differing_fields(runs) {
+            if variation == Variation::Time || variation == Variation::Values && is_random {
+                self.add(field, variation);
+            }
+        }
     }
 
-    fn learn_up_to(&mut self, most: Variation, runs: [&Observation; 2]) {
-        let [ours, theirs] = comparable(runs).map(|items| self.values(items));
+    /// Returns each field that differs between two runs, the way in which it does, and whether its values look random.
+    fn differing_fields(&self, runs: [&Observation; 2]) -> Vec<(Field, Variation, bool)> {
+        let ([ours, theirs], mut differing) = (comparable(runs).map(|items| self.values(items)), vec![]);
         for field in ours.keys().chain(theirs.keys()).filter(|field| ours.get(field) != theirs.get(field)) {
             let [our_presence, their_presence] = [&ours, &theirs].map(|all| {
                 let values = all.get(field).into_iter().flatten();
@@ -129,14 +138,11 @@ impl Noise {
                 (false, _) => Variation::Presence,
             };
             // Random values of two seeds do not recur in each other, unlike the states of work that has come less far.
-            let is_random = || {
-                let [own, other] = [&ours, &theirs].map(|all| counted(all.get(field)));
-                own.iter().all(|(value, count)| other.get(value).is_none_or(|theirs| theirs == count))
-            };
-            if most == Variation::Presence || variation == Variation::Time || variation == most && is_random() {
-                self.add(field.clone(), variation);
-            }
+            let [own, other] = [&ours, &theirs].map(|all| counted(all.get(field)));
+            let is_random = own.iter().all(|(value, count)| other.get(value).is_none_or(|theirs| theirs == count));
+            differing.push((field.clone(), variation, is_random));
         }
+        differing
     }
 
     /// Keeps the fields that two `changes` move by the same amount. They are counters, even if the amount is random.
@@ -248,8 +254,10 @@ impl Noise {
                 row.push((path, shown));
             }
             let is_cached = place.source.is_key() && self.keys.as_ref().is_some_and(|keys| !keys.contains(&place));
-            if !is_cached && !self.ignored.contains(&place) {
-                row.sort_unstable();
+            row.sort_unstable();
+            if is_cached {
+                view.cached.insert((place, row));
+            } else if !self.ignored.contains(&place) {
                 let count = view.groups.entry((place, item.question)).or_default().entry(row).or_default();
                 *(if item.is_doubtful { &mut count.doubtful } else { &mut count.sure }) += 1;
             }

@@ -12,6 +12,8 @@ use crate::noise::Field;
 pub(crate) const STATUS: &str = "";
 /// The field of an item that has the whole name of its key.
 pub(crate) const KEY: &str = "key";
+/// The field that a key has if it expires.
+pub(crate) const EXPIRES: &str = ".expires";
 /// The characters between the words of a text. Times, addresses and random tokens stay whole.
 const SEPARATORS: &str = "\"'<>,;()[]{}&";
 

@@ -170,6 +170,58 @@ fn reference_that_has_seen_less_excuses_nothing() {
     assert_eq!(judged.each_ref().map(harms), [vec![], vec![Harm::Lost]]);
 }
 
+/// Returns the harms in a correct and in a broken run of two passes. The last write has failed, if it `is_doubtful`.
+fn judge_pair(observe: &dyn Fn(&[Pass], bool) -> Observation, is_doubtful: bool) -> [Vec<Harm>; 2] {
+    let references = |schedule: &Schedule| Some(Arc::new(observe(&schedule.passes, false)));
+    let workload = Workload { client: CLIENT, writes: vec![true, true, false], interval: Duration::from_secs(1) };
+    let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+    let (history, extents) = history(&[(SHOW + 1, false), (if is_doubtful { PAY } else { SHOW + 1 }, true)]);
+    let passes = history.schedule(&extents, false).passes;
+    [false, true]
+        .map(|is_broken| harms(&judge(&observe(&passes, is_broken), &history, &profile, &references, Rigour::Confirm)))
+}
+
+/// Adds the reply about a pass, and returns the number of its steps that have taken effect.
+fn add_state(observation: &mut Observation, pass: &Pass) -> usize {
+    let steps = (pass.acknowledged + usize::from(pass.next == Extent::Whole)).min(SHOW);
+    let question =
+        Question { operation: Operation { client: CLIENT, step: SHOW }, pass: Some(pass.number), round: Round::Read };
+    observation.add_reply(question, Answer::Success, ["none", "open", "closed"][steps]);
+    steps
+}
+
+#[test]
+fn deletion_that_a_read_shows_must_leave_no_row() {
+    let observe = |passes: &[Pass], is_broken: bool| {
+        let mut observation = Observation::default();
+        for pass in passes {
+            if add_state(&mut observation, pass) == 1 || is_broken && pass.number == 2 {
+                observation.add_row(Source::Table(0), "addresses", &[format!("user=u{}", pass.number)], &[]);
+            }
+        }
+        observation
+    };
+    assert_eq!(judge_pair(&observe, true), [vec![], vec![Harm::Partial]]);
+}
+
+#[test]
+fn cached_key_may_be_missing_but_must_expire() {
+    for (columns, expected) in [(None, vec![]), (Some(1), vec![Harm::Lost])] {
+        let observe = |passes: &[Pass], is_broken: bool| {
+            let mut observation = Observation::default();
+            for pass in passes {
+                let count = if is_broken && pass.number == 2 { columns } else { Some(2) };
+                if let (1.., Some(count)) = (add_state(&mut observation, pass), count) {
+                    let all = ["secret".to_owned(), "expires=yes".to_owned()];
+                    observation.add_row(Source::Key(0), &format!("session:{}", pass.number), &all[..count], &[]);
+                }
+            }
+            observation
+        };
+        assert_eq!(judge_pair(&observe, false), [vec![], expected]);
+    }
+}
+
 fn harms(judgement: &Judgement) -> Vec<Harm> {
     judgement.differences.iter().filter(|difference| difference.is_reliable).map(|difference| difference.harm).collect()
 }

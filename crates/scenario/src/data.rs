@@ -28,7 +28,7 @@ pub struct Data {
     /// The files that hold the data, if it was read from a disk. Its tables and the lines of its schema then begin with
     /// their file and a colon.
     pub files: Vec<String>,
-    /// The keys that the server will remove by itself.
+    /// The keys that the server will remove by itself. Each of their rows has the value `expires=yes`.
     pub expiring: Vec<String>,
     /// Whether the server may be a cache, in which a missing key does no harm.
     pub may_be_cache: bool,

@@ -1,5 +1,7 @@
 //! [`Defect`]: the facts by which a finding of the built-in checks is recognized. Known findings store them.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 /// The ways in which a built-in check can fail. Each belongs to one check.
@@ -68,22 +70,54 @@ pub struct Defect {
     /// The number of lost items that the requests during the faults cannot explain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<u64>,
+    /// The columns or the keys of JSON that differ, if the rest of their item is as usual.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fields: Option<BTreeSet<String>>,
 }
 
 impl Defect {
     /// Creates one without further facts.
     pub const fn new(sign: Sign) -> Self {
-        Self { sign, machine: None, operation: None, data: None, size: None }
+        Self { sign, machine: None, operation: None, data: None, size: None, fields: None }
     }
 
-    /// Returns whether the `other` one has all of its facts, whatever its size.
+    /// Returns whether the `other` one has all of its facts, whatever its extent.
     pub fn covers(&self, other: &Self) -> bool {
         let facts = [(&self.machine, &other.machine), (&self.operation, &other.operation), (&self.data, &other.data)];
         self.sign == other.sign && facts.iter().all(|(ours, theirs)| ours.is_none() || ours == theirs)
     }
 
-    /// Returns whether the `other` one has lost much more. The size of one bug also varies with the moment of its fault.
+    /// Returns whether the `other` one has harmed further fields, or has lost many more items. The size of one bug also varies
+    /// with the moment of its fault.
     pub fn is_much_smaller_than(&self, other: &Self) -> bool {
         self.size.zip(other.size).is_some_and(|(ours, theirs)| theirs > ours.saturating_add(1).saturating_mul(2))
+            || self
+                .fields
+                .as_ref()
+                .is_some_and(|ours| other.fields.as_ref().is_none_or(|theirs| !theirs.is_subset(ours)))
+    }
+
+    /// Takes in the extent of an `other` run of the same defect.
+    pub fn grow_to(&mut self, other: &Self) {
+        self.size = self.size.max(other.size);
+        self.fields = self.fields.as_ref().zip(other.fields.as_ref()).map(|(ours, theirs)| ours | theirs);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn defect_of_some_fields_is_smaller_than_one_of_further_fields_or_of_the_whole_item() {
+        let of = |names: &[&str]| {
+            let fields = (!names.is_empty()).then(|| names.iter().map(|name| (*name).to_owned()).collect());
+            Defect { fields, ..Defect::new(Sign::NotShown) }
+        };
+        let (mut known, others) = (of(&["nick"]), [of(&["nick"]), of(&["email"]), of(&[])]);
+        for expected in [[false, true, true], [false, false, true], [false, false, false]] {
+            assert_eq!(others.each_ref().map(|other| known.is_much_smaller_than(other)), expected);
+            others.iter().find(|other| known.is_much_smaller_than(other)).inspect(|other| known.grow_to(other));
+        }
     }
 }

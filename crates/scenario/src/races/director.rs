@@ -62,7 +62,8 @@ impl Director {
 
     async fn run(mut self) {
         if self.script.is_observed {
-            self.pause_clients();
+            // They would time out while their requests wait.
+            self.affect_clients(Effect::Pause);
             current().executables.borrow_mut().test.may_fail = true;
         }
         match self.script.order.clone() {
@@ -91,8 +92,8 @@ impl Director {
         }
     }
 
-    /// Keeps the clients from timing out while their requests wait. A client may also be a side, or its own server.
-    fn pause_clients(&self) {
+    /// Applies an `effect` to the clients that have no part in the race. A client may also be a side, or its own server.
+    fn affect_clients(&self, effect: fn(ProcessId) -> Effect) {
         let is_side = |client: u32| {
             let mut work = self.script.parties.iter().map(|party| &party.work);
             work.any(|it| matches!(it, Work::Background(process) | Work::Start { process, .. } if *process == client))
@@ -100,7 +101,7 @@ impl Director {
         let entrances = &self.stage.staging.borrow().entrances;
         for Route { sender, .. } in entrances {
             if !is_side(*sender) && entrances.iter().all(|other| other.receiver != *sender) {
-                with(|world| world.apply(&Effect::Pause(ProcessId(*sender))));
+                with(|world| world.apply(&effect(ProcessId(*sender))));
             }
         }
     }
@@ -111,6 +112,11 @@ impl Director {
         self.course.overlap = self.script.hold().0 + 1..self.count_exchanges();
         self.course.held_for = now() - since;
         self.in_series(&[Side::Held]).await;
+        let may_be_blocked = self.script.is_observed && self.course.has_waited && matches!(rival, Pending::Request(_));
+        if may_be_blocked && self.wait_for(&rival, patience).await == Ending::Stuck {
+            // A server with one thread may have accepted a paused client, and wait for its request.
+            self.affect_clients(Effect::ResetStreams);
+        }
         if let Pending::Start(_, Some(_)) = rival {
             // A server that has waited for a lock makes the rest of its start only now.
             sleep(patience).await;

@@ -57,6 +57,14 @@ fn correct_service_passes_even_if_it_forgets_its_sessions() {
 }
 
 #[test]
+fn denial_that_may_hide_a_loss_is_no_pass() {
+    let login_as_step = changed(&changed(&notes("sessions"), "setup = [", "request = ["), "]\nrequest = [\n", ",\n");
+    let ran = search(&login_as_step, &[("TUMULT_FOCUS", "PUT")]);
+    let is_locked_out = |line: &str| line.starts_with("inconclusive: ") && line.contains("is denied after a fault");
+    assert!(ran.code == 1 && ran.report.lines().any(is_locked_out), "{}", ran.report);
+}
+
+#[test]
 fn unsynced_write_is_lost_unless_the_file_rules_out_a_power_loss() {
     let ran = search(&notes("unsynced"), &[FAIL_FAST]);
     ran.assert_finding("LOST_EFFECT", "power-");

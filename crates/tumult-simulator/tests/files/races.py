@@ -43,11 +43,15 @@ class Database:
         return [body[6:].decode() for kind, body in messages if kind == b"D"]
 
 
+def encoded(command: str) -> bytes:
+    words = command.split()
+    return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode()
+
+
 def cache(command: str) -> str | None:
     connection = _socket.socket()
     connection.connect((b"cache", 6379))
-    words = command.split()
-    connection.sendall((f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode())
+    connection.sendall(encoded(command))
     value = connection.recv(4096).decode().split()[-1]
     connection.close()
     return None if value == "$-1" else value
@@ -128,6 +132,10 @@ def show(db: Database, _: str) -> str:
 def rename(db: Database, code: str) -> None:
     db(f"UPDATE accounts SET code = '{code}'")
     cache("DEL code")
+
+
+def push(_: Database, name: str) -> None:
+    cache(f"LPUSH codes {name}")
 
 
 def order(db: Database, name: str) -> None:
@@ -250,6 +258,14 @@ if "seed" in OPTIONS:
     assert "picky" not in OPTIONS or len(pool[0]("SELECT name FROM users")) == 1
 if "backfill" in OPTIONS:
     _thread.start_new_thread(backfill, ())
+if "eager" in OPTIONS:
+    consumer = _socket.socket()
+    consumer.connect((b"cache", 6379))
+    # One of these calls is under way while the client opens its next connection.
+    while True:
+        for command in ("BRPOP codes 0", "GET code", "EXISTS code", "TYPE code", "STRLEN code", "SET code a"):
+            consumer.sendall(encoded(command))
+            consumer.recv(4096)
 while "worker" in OPTIONS:
     handle("sweep" if "sweep" in OPTIONS else "work")
     time.sleep(0.2 + os.urandom(1)[0] / 2000)
@@ -259,6 +275,9 @@ listener.listen(16)
 while True:
     descriptor, _ = listener._accept()
     if "sequential" in OPTIONS:
-        answer(descriptor)
+        try:
+            answer(descriptor)
+        except ConnectionResetError:
+            os.close(descriptor)
     else:
         _thread.start_new_thread(answer, (descriptor,))

@@ -140,6 +140,12 @@ fn two_workers_take_one_job_unless_they_lock_it() {
 }
 
 #[test]
+fn client_that_waits_for_its_turn_does_not_block_a_server_with_one_thread() {
+    let text = file("push/{n} show", "sequential") + &machine("'worker'", "eager");
+    search(&changed(&text, "search = 'races'", "search = 'races'\nfocus = 'worker'")).assert_finding("", "");
+}
+
+#[test]
 fn job_that_arrives_during_a_sweep_is_lost_unless_the_worker_is_careful() {
     let with = |options| search(&(file("order/{n}", "") + &machine("'worker'", options)));
     with("worker sweep").assert_finding(LOST_UPDATE, "`users` has");

@@ -96,16 +96,16 @@ impl Key {
         self.defect.as_ref().zip(other.defect.as_ref()).is_some_and(|(ours, theirs)| ours.is_much_smaller_than(theirs))
     }
 
-    /// Takes the size of an `other` run of the same finding, if that is larger.
+    /// Takes in the extent of an `other` run of the same finding.
     pub(in crate::search) fn grow_to(&mut self, other: &Self) {
         if let (Some(ours), Some(theirs)) = (&mut self.defect, &other.defect) {
-            ours.size = ours.size.max(theirs.size);
+            ours.grow_to(theirs);
         }
     }
 
     /// Returns the short name of this finding of a `test`.
     pub fn id(&self, test: &str) -> String {
-        let defect = self.defect.clone().map(|defect| Defect { size: None, ..defect });
+        let defect = self.defect.clone().map(|defect| Defect { size: None, fields: None, ..defect });
         let class = self.class.filter(|class| *class != FaultClass::Failure);
         let further = (defect.is_some() || class.is_some()).then(|| serde_json::json!([defect, class]).to_string());
         let work = self.work.as_deref().unwrap_or_default();

@@ -175,7 +175,11 @@ impl<'a> Reader<'a> {
     fn note_lock_out(step: &Request, pass: &Pass) -> Option<Reading> {
         if pass.failure.is_none() {
             let address = step.http.as_deref().unwrap_or_default();
-            let why = || format!("`{address}` is denied after a fault, so a loss may be hidden; log in with `setup`");
+            let why = || {
+                format!(
+                    "`{address}` is denied after a fault, so its data or only its session is lost; log in with `setup`"
+                )
+            };
             runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Comparison, address, &why));
         }
         None

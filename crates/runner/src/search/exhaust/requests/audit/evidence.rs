@@ -10,8 +10,13 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 const ADD_READ: &str = "read its data back in a later step, and mark reads other than `GET` with `only_reads = true`";
 
+/// Returns the obligation that an effect misses if it is out of sight. A declared check may see it.
+pub(super) const fn need_for_sight(run: &RunOutcome) -> Obligation {
+    if run.listing.races.test.has_no_checks { Obligation::Evidence } else { Obligation::Comparison }
+}
+
 impl Judge {
-    /// Does that for the undisturbed `run`. An effect that is out of sight needs a declared check.
+    /// Records the evidence in the undisturbed `run`.
     pub(super) fn record_evidence(
         &self,
         (runner, config): (&Runner<'_>, &SimConfig),
@@ -19,8 +24,7 @@ impl Judge {
         run: &RunOutcome,
         ledger: &mut Ledger,
     ) {
-        let has_no_checks = run.listing.races.test.has_no_checks;
-        let unseen = if has_no_checks { Obligation::Evidence } else { Obligation::Comparison };
+        let unseen = need_for_sight(run);
         let Some(profile) = self.replays.profile(runner, config, &usual.flows) else {
             return ledger.miss(unseen, "", &|| NO_PROFILE.into());
         };
@@ -32,7 +36,7 @@ impl Judge {
         };
         for (write, places) in profile.evidence() {
             let (words, is_refused) = (wording.step(write), wording.flow(write).steps[write.step].status >= Some(400));
-            if places.is_empty() && has_no_checks && !is_refused {
+            if places.is_empty() && unseen == Obligation::Evidence && !is_refused {
                 ledger.miss(unseen, words, &|| format!("nothing shows whether `{words}` takes effect; {ADD_READ}"));
             }
             let (gone, lasting): (Vec<&Place>, Vec<&Place>) = places.into_iter().partition(is_fleeting);

@@ -135,6 +135,10 @@ impl Judge {
         } else {
             self.compare_whole((runner, &config), &usual, &flows, run)
         });
+        // The clients record the data that they could not read back.
+        for (subject, why) in run.ledger.take_misses(Obligation::Comparison) {
+            run.ledger.miss(evidence::need_for_sight(run), &subject, &|| why.clone());
+        }
         let states = run.listing.observations.last_state.iter();
         for gap in states.flat_map(|state| gaps(&state.dumps, &run.process_names)) {
             run.ledger.miss(Obligation::Comparison, &gap, &|| format!("some data was not compared: {gap}"));

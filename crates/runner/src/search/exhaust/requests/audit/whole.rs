@@ -127,6 +127,7 @@ fn anomaly(difference: &Difference, request: Option<&str>, usual: &Usual, run: &
         operation: request.filter(|_| harm == Harm::Partial).map(Into::into),
         data: Some(data),
         size: (harm == Harm::Lost).then_some(count as u64),
+        fields: difference.fields(),
     };
     let subject = format!("{}`{}`", if place.source == Source::Call { "the log of " } else { "" }, place.name);
     let totals =

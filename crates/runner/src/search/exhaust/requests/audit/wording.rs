@@ -57,6 +57,7 @@ impl Wording<'_> {
             operation: operation.map(|write| self.step(write).into()),
             data: Some(data),
             size: (harm == Harm::Lost).then_some(count as u64),
+            fields: difference.fields(),
         };
         let what = match question.zip(reply) {
             Some((question, reply)) => self.of_reply(difference, question, [Some(reply), usual.get(&question)]),
@@ -107,6 +108,7 @@ impl Wording<'_> {
 pub(super) fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
     let item = |fields: &str| if fields.is_empty() { "an item".into() } else { format!("({fields})") };
     match [expected, actual].map(|row| row.as_ref().map(listed)) {
+        [Some(expected), Some(actual)] if actual.is_empty() => format!("{subject} has an item without ({expected})"),
         [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected})"),
         [Some(expected), None] => format!("{subject} lacks {}", item(&expected)),
         [None, actual] => format!("{subject} has {} in excess", item(&actual.unwrap_or_default())),
