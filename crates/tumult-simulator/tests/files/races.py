@@ -9,6 +9,8 @@ import time
 OPTIONS = set(sys.argv[1:])
 LEVEL = next((level for level in ("repeatable read", "serializable") if level in OPTIONS), "read committed")
 LOCK = " FOR UPDATE" if "lock" in OPTIONS else ""
+# The address of the client that each thread serves.
+callers: dict[int, str] = {}
 
 
 class Conflict(Exception):
@@ -108,6 +110,11 @@ def welcome(db: Database, name: str) -> None:
 
 def ensure(db: Database, name: str) -> None:
     db(f"INSERT INTO users SELECT '{name}' WHERE NOT EXISTS (SELECT FROM users WHERE name = '{name}')")
+
+
+def claim(db: Database, name: str) -> None:
+    if db(f"INSERT INTO users VALUES ('{name}') ON CONFLICT DO NOTHING RETURNING name"):
+        db(f"INSERT INTO jobs VALUES ('{callers[_thread.get_ident()]}')")
 
 
 def comment(db: Database, _: str) -> str:
@@ -239,7 +246,8 @@ def relay(request: str) -> tuple[int, str]:
         connection.close()
 
 
-def answer(descriptor: int) -> None:
+def answer(descriptor: int, caller: str) -> None:
+    callers[_thread.get_ident()] = caller
     if request := os.read(descriptor, 4096).decode():
         begun, path = time.monotonic(), request.split()[1].split("/")[1:]
         request_times.append(begun)
@@ -273,11 +281,11 @@ listener = _socket.socket()
 listener.bind((b"0.0.0.0", 8000))
 listener.listen(16)
 while True:
-    descriptor, _ = listener._accept()
+    descriptor, (caller, _) = listener._accept()
     if "sequential" in OPTIONS:
         try:
-            answer(descriptor)
+            answer(descriptor, caller)
         except ConnectionResetError:
             os.close(descriptor)
     else:
-        _thread.start_new_thread(answer, (descriptor,))
+        _thread.start_new_thread(answer, (descriptor, caller))

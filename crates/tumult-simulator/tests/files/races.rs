@@ -57,6 +57,11 @@ fn lost_update_needs_read_committed() {
 }
 
 #[test]
+fn address_of_a_copy_is_no_difference() {
+    assert_search("claim/{n}", "unique", "");
+}
+
+#[test]
 fn write_that_redirects_and_sets_a_cookie_is_raced() {
     assert_search("deposit", "redirect", LOST_UPDATE);
     assert_search("deposit", "redirect lock", "");

@@ -54,7 +54,7 @@ impl Races {
     /// Revises the verdict of a run, and returns whether it has had a race.
     pub(in super::super) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) -> bool {
         let Some(Staging { script: Ok(script), .. }) = config.search.staging.as_deref() else { return false };
-        Trial { runner, references: &self.references, config, script }.judge(run);
+        Trial { runner, references: &self.references, config, script, mirrors: script.is_symmetric() }.judge(run);
         true
     }
 }

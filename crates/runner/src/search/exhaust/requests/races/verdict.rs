@@ -37,6 +37,8 @@ pub(super) struct Trial<'a> {
     pub(super) references: &'a References<Reference>,
     pub(super) config: &'a SimConfig,
     pub(super) script: &'a Script,
+    /// Whether an order that begins with the rival is taken to be the mirror image of the other one, which saves its run.
+    pub(super) mirrors: bool,
 }
 
 impl Trial<'_> {
@@ -91,6 +93,10 @@ impl Trial<'_> {
         }
         run.ledger.meet(Obligation::Check, "the serial orders", 1);
         let mut ruling = self.ruling(run, outcome)?;
+        if self.mirrors && matches!(ruling.anomalies[..], [(race::Anomaly::Data(_), false)]) {
+            // A copy comes from another address, which a service may store.
+            ruling = Trial { mirrors: false, ..*self }.ruling(run, outcome)?;
+        }
         if let [(race::Anomaly::Behind(early), is_reliable)] = &mut ruling.anomalies[..] {
             let script = Script { settle: Audit::Patient.settling(), ..self.script.clone() };
             let patient = Trial { script: &script, ..*self };
@@ -235,12 +241,10 @@ impl Trial<'_> {
         });
     }
 
-    /// Returns the outcome of an order. That of a copy is the mirror image of the original's.
+    /// Returns the outcome of an order.
     fn observed(&self, mut order: Order) -> Result<Arc<Outcome>, String> {
         match &mut order {
-            Order::Serial(sides) | Order::Varied(sides)
-                if self.script.is_symmetric() && sides.starts_with(&[Side::Rival]) =>
-            {
+            Order::Serial(sides) | Order::Varied(sides) if self.mirrors && sides.starts_with(&[Side::Rival]) => {
                 *sides = ORDERS[0][..sides.len()].into();
                 Ok(self.observed(order)?.mirrored().into())
             }
