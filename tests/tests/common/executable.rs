@@ -64,10 +64,14 @@ fn is_enabled() -> bool {
 fn run(position: &str) -> String {
     let test = std::thread::current().name().expect("the thread of a test has its name").to_owned();
     let program = tumult_sim::process::command(std::env::current_exe().unwrap());
-    let mut sim = tumult_sim::Sim::new(7);
-    let main = sim.client("main", program.args(["--exact", &test, "--nocapture"]).env(POSITION, position));
-    with_new_process(|| _ = sim.run());
-    String::from_utf8_lossy(sim.snapshot_disk(main).read(RESULT).expect("the test has reached the case")).into_owned()
+    // The declaration of a command already waits for the simulations of other cases, so it needs the lock too.
+    with_new_process(|| {
+        let mut sim = tumult_sim::Sim::new(7);
+        let main = sim.client("main", program.args(["--exact", &test, "--nocapture"]).env(POSITION, position));
+        sim.run();
+        String::from_utf8_lossy(sim.snapshot_disk(main).read(RESULT).expect("the test has reached the case"))
+            .into_owned()
+    })
 }
 
 #[test]
