@@ -134,7 +134,8 @@ impl Reader {
 
 /// Returns the name and the folder of tumult-sim and of each package that it can depend on.
 fn libraries() -> Vec<(String, PathBuf)> {
-    let parts = "base executables images interpose journal kernel linux protocols runner runtime scenario".split(' ');
+    let parts =
+        "base executables images interpose journal kernel linux oracle protocols runner runtime scenario".split(' ');
     let part = |name: &str| (format!("tumult-{name}"), built::checkout().join("crates").join(name));
     let others = ["tumult-macros", "tumult-marks", "tumult-check", "tumult-sim"].map(at_top_level);
     parts.map(part).chain(others).collect()
