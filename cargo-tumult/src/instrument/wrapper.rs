@@ -8,7 +8,7 @@ use super::{FLAGS, OBJECT, WRAPPER};
 use crate::error::Error;
 
 /// The packages of the simulator, without `tumult-`.
-const SIMULATOR: [&str; 13] = [
+const SIMULATOR: [&str; 14] = [
     "base",
     "check",
     "executables",
@@ -18,6 +18,7 @@ const SIMULATOR: [&str; 13] = [
     "kernel",
     "linux",
     "marks",
+    "oracle",
     "runner",
     "runtime",
     "scenario",
