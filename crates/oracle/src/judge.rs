@@ -1,11 +1,13 @@
 //! [`judge`]: names the harm in each mismatch between a run and its nearest reference.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mismatch::Mismatch;
-use crate::nearest::{self, Bounds, Nearest};
+use crate::nearest::{self, Bounds, Candidate, Nearest};
 use crate::noise::{Noise, Row, View};
 use crate::observation::{Answer, Observation, Place, Question, Round, STATUS, Source};
+use crate::profile::{Effect, effects_between};
 use crate::{Difference, Extent, Harm, History, Operation, Profile, References, Schedule, Value};
 
 /// The effort with which a difference is checked.
@@ -54,7 +56,13 @@ pub fn judge(
     let with = |noise: &Noise| {
         let run = noise.view(run);
         let nearest = nearest::find(&run, history, noise, references)?;
-        Some((Case { run: &run, history, profile, nearest: &nearest }.judgement(), nearest.candidate.extents))
+        let Candidate { extents, view, .. } = &nearest.candidate;
+        let totals = LazyCell::new(|| {
+            let half = references(&history.schedule(extents, false).first_half());
+            half.map(|half| effects_between(&noise.view(&half), view)).unwrap_or_default()
+        });
+        let case = Case { run: &run, history, profile, nearest: &nearest, totals: &|place| totals.get(place) };
+        Some((case.judgement(), extents.clone()))
     };
     let Some((judgement, extents)) = with(&profile.noise) else { return Judgement::default() };
     if rigour == Rigour::Suspect || judgement.differences.is_empty() && judgement.is_complete {
@@ -74,6 +82,9 @@ struct Case<'a> {
     history: &'a History,
     profile: &'a Profile,
     nearest: &'a Nearest,
+    /// Returns the change of a place by the later passes of the nearest reference. The profile knows only first passes,
+    /// which create an item that the others add to.
+    totals: &'a dyn Fn(&Place) -> Option<&'a Effect>,
 }
 
 /// A harm, whether it is reliable, and its write.
@@ -269,19 +280,26 @@ impl Case<'_> {
         let number = |row: &Row, path: &String| row.iter().find(|field| field.0 == *path)?.1.number();
         let present: BTreeSet<&String> =
             adds.iter().filter(|(_, value)| !value.is_blank()).map(|(path, _)| path).collect();
-        self.profile.writers(place).rev().find_map(|(write, effect)| {
+        let repeated = mismatch.repeated_paths();
+        let of_sum = |effect: &Effect| {
             let is_ahead =
                 |(path, grows): (&String, &bool)| Some((number(&adds, path)? > number(&lacks, path)?) == *grows);
+            let is_longer = repeated.as_ref().is_some_and(|paths| paths.is_subset(&effect.updates));
+            let is_ahead = effect.counters.iter().find_map(is_ahead).or(is_longer.then_some(true))?;
+            Some(if is_ahead { Harm::Duplicated } else { Harm::Lost })
+        };
+        let of_write = |(write, effect): (Operation, &Effect)| {
             let is_emptied = |(path, value): &(String, Value)| {
                 !value.is_blank() && effect.paths.contains(path) && !present.contains(path)
             };
             let is_stale = adds.iter().any(|field| effect.overwrites.contains(field)) || lacks.iter().any(is_emptied);
-            let harm = match effect.counters.iter().find_map(is_ahead) {
-                Some(true) => Harm::Duplicated,
-                Some(false) => Harm::Lost,
-                None => is_stale.then_some(Harm::Lost)?,
-            };
-            Some((harm, true, Some(write)))
-        })
+            Some((of_sum(effect).or(is_stale.then_some(Harm::Lost))?, write))
+        };
+        let (harm, write) = self.profile.writers(place).rev().find_map(of_write).or_else(|| {
+            let may_be_sum = repeated.is_some() || mismatch.numbers().is_some();
+            let harm = may_be_sum.then(|| of_sum((self.totals)(place)?))??;
+            Some((harm, self.profile.writers(place).next_back()?.0))
+        })?;
+        Some((harm, true, Some(write)))
     }
 }

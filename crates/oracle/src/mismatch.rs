@@ -33,6 +33,16 @@ impl Mismatch {
         (lacks.len() == adds.len() && !adds.is_empty()).then(|| lacks.iter().zip(&adds).map(pair).collect())?
     }
 
+    /// Returns the paths of its fields, if they differ only by further copies of their elements or words.
+    pub(crate) fn repeated_paths(&self) -> Option<BTreeSet<String>> {
+        let (expected, actual) = (words(self.expected.as_ref()?), words(self.actual.as_ref()?));
+        let copies = surplus(&actual, &expected);
+        let is_repetition = surplus(&expected, &actual).is_empty()
+            && copies.iter().all(|copy| expected.binary_search(copy).is_ok())
+            && copies.iter().any(|(_, value)| !value.is_anonymous());
+        is_repetition.then(|| copies.into_iter().map(|(path, _)| path).collect())
+    }
+
     /// Returns whether it only follows the gaps in serial numbers, as the field for the next ID does.
     fn follows_serials(&self, run: &View, reference: &View) -> bool {
         let follows = |(_, expected, actual): &(String, f64, f64)| {
@@ -77,6 +87,29 @@ fn surplus(row: &[(String, Value)], other: &[(String, Value)]) -> Row {
         other.next_if_eq(field).is_none()
     };
     row.iter().filter(is_surplus).cloned().collect()
+}
+
+/// Returns a row with a field for each word of its texts.
+fn words(row: &Row) -> Row {
+    let mut all = Row::new();
+    for (path, value) in row {
+        match value.text() {
+            Some(text) if value.number().is_none() => {
+                let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+                all.extend(words.map(|word| (path.clone(), Value::Text(word.into()))));
+            }
+            _ => all.push((path.clone(), value.clone())),
+        }
+    }
+    all.sort_unstable();
+    all
+}
+
+/// Returns the numbers of the fields and of the paths of a row that the `other` lacks.
+fn distance(row: &Row, other: &Row) -> [usize; 2] {
+    let own = surplus(row, other);
+    let is_absent = |(path, _): &&(String, Value)| other.binary_search_by_key(&path, |(path, _)| path).is_err();
+    [own.len(), own.iter().filter(is_absent).count()]
 }
 
 impl View {
@@ -135,7 +168,7 @@ pub(crate) fn mismatches(run: &View, reference: &View, known: &[&View]) -> Vec<M
         let mut missing: Vec<&Row> = reference.excess_rows(run, group).collect();
         for actual in foreign.drain(..missing.len().min(foreign.len())) {
             let candidates = (0..missing.len()).rev().take(CANDIDATES);
-            let nearest = candidates.min_by_key(|index| surplus(missing[*index], actual).len());
+            let nearest = candidates.min_by_key(|index| distance(missing[*index], actual));
             all.push(mismatch(nearest.map(|index| missing.swap_remove(index)), Some(actual)));
         }
         all.extend(missing.into_iter().map(|row| mismatch(Some(row), None)));

@@ -43,7 +43,9 @@ pub(crate) struct Effect {
     pub(crate) paths: BTreeSet<String>,
     /// The fields that it overwrites, with their earlier values.
     pub(crate) overwrites: BTreeSet<(String, Value)>,
-    /// The numbers among them, each with whether it grows.
+    /// The paths of the fields that it fills or changes in an existing item.
+    pub(crate) updates: BTreeSet<String>,
+    /// The numbers that it moves, each with whether it grows. A time in a new item has moved from the date of the run.
     pub(crate) counters: BTreeMap<String, bool>,
 }
 
@@ -53,7 +55,14 @@ impl Effect {
         self.paths.extend(new.iter().chain(&old).map(|(path, _)| path.clone()));
         self.adds |= change.actual.is_none();
         self.removes |= change.expected.is_none();
-        if change.actual.is_some() && change.expected.is_some() {
+        if change.actual.is_none() {
+            let moved = |(path, value): &(String, Value)| match value {
+                Value::Day(day) if *day != 0 => Some((path.clone(), *day > 0)),
+                _ => None,
+            };
+            self.counters.extend(new.iter().filter_map(moved));
+        } else if change.expected.is_some() {
+            self.updates.extend(new.iter().map(|(path, _)| path.clone()));
             let new: BTreeMap<&String, f64> =
                 new.iter().filter_map(|(path, new)| Some((path, new.number()?))).collect();
             let growth = |(path, old): &(String, Value)| Some((path.clone(), *new.get(path)? > old.number()?));

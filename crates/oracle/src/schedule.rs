@@ -23,6 +23,15 @@ pub struct Schedule {
     pub is_varied: bool,
 }
 
+impl Schedule {
+    /// Keeps the earlier half of the passes.
+    pub(crate) fn first_half(mut self) -> Self {
+        self.passes.sort_by_key(|pass| pass.at);
+        self.passes.truncate(self.passes.len().div_ceil(2));
+        self
+    }
+}
+
 /// One execution of a flow, or of its beginning.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pass {

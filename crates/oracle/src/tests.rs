@@ -222,6 +222,73 @@ fn cached_key_may_be_missing_but_must_expire() {
     }
 }
 
+/// Returns the harms in a run of eight passes whose third write has taken effect twice, once, and never. `store` gets the
+/// numbers of the applied passes, and the date.
+fn judge_repetitions(store: &dyn Fn(&mut Observation, &[u64], i64)) -> [Vec<Harm>; 3] {
+    let observe = |numbers: Vec<u64>, date: i64| {
+        let mut observation = Observation::new(date);
+        store(&mut observation, &numbers, date);
+        observation
+    };
+    let references = |schedule: &Schedule| {
+        let applied = schedule.passes.iter().filter(|pass| pass.acknowledged > 0).map(|pass| pass.number);
+        Some(Arc::new(observe(applied.collect(), 1_000_000_000 * (1 + i64::from(schedule.is_varied)))))
+    };
+    let workload = Workload { client: CLIENT, writes: vec![true], interval: Duration::from_secs(1) };
+    let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+    let pass = |number| Pass { client: CLIENT, number, acknowledged: 1, ..Pass::default() };
+    let history = History { passes: (1..=8).map(pass).collect(), ..History::default() };
+    [2, 1, 0].map(|count| {
+        let run = observe([vec![1, 2], vec![3; count], (4..=8).collect()].concat(), 1_000_000_000);
+        harms(&judge(&run, &history, &profile, &references, Rigour::Confirm))
+    })
+}
+
+#[test]
+fn total_that_the_first_write_creates_is_a_counter() {
+    let judged = judge_repetitions(&|observation, numbers, _| {
+        for (rest, team) in (0..).zip(["red", "blue", "green"]) {
+            let score = 5 * numbers.iter().filter(|number| *number % 3 == rest).count();
+            (score > 0).then(|| observation.add_row(Source::Key(0), "board", &[format!("{team}={score}")], &[]));
+        }
+    });
+    assert_eq!(judged, [vec![Harm::Duplicated], vec![], vec![Harm::Lost]]);
+}
+
+#[test]
+fn repeated_append_fails_in_json_and_in_a_text() {
+    for separator in [r#"",""#, " and "] {
+        let judged = judge_repetitions(&|observation, numbers, _| {
+            let items: Vec<String> = numbers.iter().map(|number| format!("tea{number}")).collect();
+            observation.add_row(Source::Table(0), "carts", &[format!(r#"lines=["{}"]"#, items.join(separator))], &[]);
+        });
+        assert_eq!(judged[..2], [vec![Harm::Duplicated], vec![]], "{separator}");
+    }
+}
+
+#[test]
+fn new_row_may_count_attempts_but_not_extend_a_time_twice() {
+    let judged = |column: &dyn Fn(usize, i64) -> String| {
+        let [twice, once, _] = judge_repetitions(&|observation, numbers, date| {
+            for equal in numbers.chunk_by(u64::eq) {
+                observation.add_row(
+                    Source::Table(0),
+                    "t",
+                    &[format!("n={}", equal[0]), column(equal.len(), date)],
+                    &[],
+                );
+            }
+        });
+        [twice, once]
+    };
+    assert_eq!(
+        judged(&|count, date| format!("a={}", date + 30 * 86_400 * count as i64)),
+        [vec![Harm::Duplicated], vec![]]
+    );
+    assert_eq!(judged(&|count, _| format!("a={count}")), [[], []]);
+    assert_eq!(judged(&|count, _| format!("a={:?}", vec!["started"; count])), [[], []]);
+}
+
 fn harms(judgement: &Judgement) -> Vec<Harm> {
     judgement.differences.iter().filter(|difference| difference.is_reliable).map(|difference| difference.harm).collect()
 }
