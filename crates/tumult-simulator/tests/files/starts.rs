@@ -79,7 +79,9 @@ fn auto_only_lists_a_command_that_can_never_run_twice() {
     let auto = |name: &str, text: String| {
         search(name, &changed(&changed(&text, "INSERT INTO starts VALUES (1); ", ""), "'requests'", "'auto'"))
     };
-    let installer = auto("installer.toml", changed(&file("CREATE TABLE users ()"), "= 0 AS due", ">= 0 AS due"));
+    // Its file also gives it crash points.
+    let installer = changed(&file("CREATE TABLE users ()"), "STOP=1", "STOP=1 && echo done >/installed && sync");
+    let installer = auto("installer.toml", changed(&installer, "= 0 AS due", ">= 0 AS due"));
     assert!(installer.code == 0 && installer.report.contains("migrate can run only once"), "{}", installer.report);
     auto("migration.toml", file("CREATE TABLE users (); MARK")).assert_finding("migrate cannot start again", "users");
 }

@@ -62,8 +62,7 @@ impl Judge {
 
     /// Lists the failure of a command that cannot run again, if it fails after a complete run too. Returns whether it has.
     pub(super) fn excuse_installer(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) -> bool {
-        let is_interrupted =
-            config.search.audit.is_some() && run.plan.iter().any(|fault| fault.is_searched() && fault.is_of_startup());
+        let is_interrupted = config.search.audit.is_some() && run.plan.iter().any(PlannedFault::is_searched);
         let Some(Failure { cause: Cause::NotReady { what, .. }, process: Some(name), .. }) = run.failure.clone() else {
             return false;
         };
