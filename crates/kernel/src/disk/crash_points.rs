@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ext4::Journal;
 use super::parts::Operation;
-use super::{Action, Class, Disk, DiskModel, PendingParts};
+use super::{Action, At, Class, Disk, DiskModel, PendingParts};
 use tumult_base::{Bytes, ProcessId, Time, VecMap};
 
 /// The crash points of a run.
@@ -100,7 +100,17 @@ impl Survey {
     }
 
     /// Returns the pending parts and the used space before an operation, if it may change the disk. Opening creates and truncates files.
-    pub(super) fn before(&mut self, id: ProcessId, disk: &mut Disk, action: Action) -> Option<(PendingParts, Bytes)> {
+    pub(super) fn before(
+        &mut self,
+        (id, at): (ProcessId, At<'_>),
+        disk: &mut Disk,
+        action: Action,
+    ) -> Option<(PendingParts, Bytes)> {
+        // No restart sees the attributes of a removed file. The workers of gunicorn set them as their heartbeat.
+        if let (Action::SetAttributes, At::File(fd)) = (action, at) {
+            let memory = disk.device().below();
+            memory.node_of(fd).ok().filter(|node| memory.at(*node).links > 0)?;
+        }
         let may_change = matches!(action.class(), Class::Write | Class::Sync) || action == Action::Open;
         (may_change && id.index() < self.processes).then(|| (self.pending_parts(id, disk), disk.room().1))
     }

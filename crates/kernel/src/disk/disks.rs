@@ -146,7 +146,7 @@ impl Disks {
         f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
     ) -> Result<R, DiskError> {
         let disk = &mut self.slots[id.index()].disk;
-        let before = self.survey.as_mut().and_then(|survey| survey.before(id, disk, action));
+        let before = self.survey.as_mut().and_then(|survey| survey.before((id, at), disk, action));
         let memory = disk.device().below_mut();
         let (entries, names) = (memory.journal.next, memory.names.len());
         (memory.event, memory.now) = (core.trace.next_event(), core.now);
