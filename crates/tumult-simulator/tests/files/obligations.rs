@@ -80,6 +80,8 @@ fn interrupted_search_is_inconclusive_and_resumes_only_with_the_same_files() {
     let brief = [("TUMULT_TIME", "1ms")];
     let first = run("resumed.toml", text, &brief);
     first.assert_fails_with(&["inconclusive: ", "run the test again to continue"]);
+    // A fresh checkout changes only the time of a file.
+    fs::File::options().write(true).open(script).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
     crate::run_in(first.folder.clone(), "resumed.toml", &brief)
         .assert_fails_with(&["continuing an interrupted search"]);
     fs::write(script, "new").unwrap();

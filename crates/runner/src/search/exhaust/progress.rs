@@ -1,11 +1,12 @@
 //! The progress of an exhaustive search: shown on a terminal, and saved so that an interrupted search can continue.
 //!
 //! The file contains the number of plans that have passed, and the identity of the search: its test, its bounds, the trace
-//! of its first run, and the sizes and times of the test program and of the real files that it uses.
-//! If the identity differs, the search starts from the beginning. A
-//! finished search removes the file.
+//! of its first run, and the contents of the test program and of the real files that it uses. Their times do not count, so a
+//! fresh checkout continues. If the identity differs, the search starts from the beginning. A finished search removes the file.
 
-use std::fs;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -13,6 +14,7 @@ use std::time::{Duration, Instant};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
+use crate::search::token::checksum;
 use crate::secrets::masked_record;
 use tumult_base::stable_hash;
 use tumult_journal::atomic_file;
@@ -37,6 +39,10 @@ struct Saved<T> {
 pub(super) struct Progress {
     path: Option<PathBuf>,
     identity: String,
+    /// The real files and directories of the search.
+    inputs: Vec<PathBuf>,
+    /// The hash of their contents. Most searches end before they need it.
+    version: OnceCell<u64>,
     /// The things that are counted, in the plural.
     pub(super) unit: &'static str,
     begun: Instant,
@@ -54,12 +60,19 @@ impl Progress {
         begun: Instant,
     ) -> Self {
         let used = first.executables.files.iter().chain(&first.executables.inputs).filter(|path| *path != PROCESSOR);
-        let paths = used.map(PathBuf::from).chain(std::env::current_exe()).filter(|_| folder.is_some());
-        let artifacts = folder.and_then(|folder| folder.ancestors().nth(2)?.canonicalize().ok());
-        let versions: Vec<u64> =
-            paths.map(|path| version(&path.canonicalize().unwrap_or(path), artifacts.as_deref())).collect();
-        let identity = format!("{identity} {} {versions:x?}", first.trace);
-        Self { path: folder.map(|folder| folder.join(FILE)), identity, unit, begun, updated: begun, shown: false }
+        let inputs = used.map(PathBuf::from).chain(std::env::current_exe()).collect();
+        let (path, identity) = (folder.map(|folder| folder.join(FILE)), format!("{identity} {}", first.trace));
+        Self { path, identity, inputs, version: OnceCell::new(), unit, begun, updated: begun, shown: false }
+    }
+
+    /// Returns the identity of the search, with the version of its files.
+    fn identity(&self) -> String {
+        let version = self.version.get_or_init(|| {
+            let artifacts = self.path.as_ref().and_then(|path| path.ancestors().nth(3)?.canonicalize().ok());
+            let paths: BTreeSet<PathBuf> = self.inputs.iter().filter_map(|path| path.canonicalize().ok()).collect();
+            paths.iter().map(|path| version(path, artifacts.as_deref())).fold(0, u64::wrapping_add)
+        });
+        format!("{} {version:x}", self.identity)
     }
 
     /// Returns how many of `total` plans with this many faults an interrupted search has run.
@@ -83,7 +96,7 @@ impl Progress {
                 );
             })
             .ok()?;
-        let saved = serde_json::from_str::<Saved<T>>(&text).ok().filter(|saved| saved.identity == self.identity);
+        let saved = serde_json::from_str::<Saved<T>>(&text).ok().filter(|saved| saved.identity == self.identity());
         if saved.is_none() {
             eprintln!(
                 "note: an interrupted search starts from the beginning, because the test program, its files or the bounds \
@@ -97,8 +110,7 @@ impl Progress {
     pub(super) fn save(&mut self, state: impl Serialize, ends: bool) {
         let Some(path) = self.path.as_ref().filter(|_| ends || self.updated.elapsed() >= INTERVAL) else { return };
         self.updated = Instant::now();
-        let json =
-            serde_json::to_string(&Saved { identity: self.identity.clone(), state }).expect("it is serializable");
+        let json = serde_json::to_string(&Saved { identity: self.identity(), state }).expect("it is serializable");
         if let Err(error) = atomic_file::replace(path, masked_record(&json).as_bytes()) {
             eprintln!("note: {error}; an interrupted search will start from the beginning");
             self.path = None;
@@ -133,16 +145,15 @@ impl Progress {
     }
 }
 
-/// Returns a number that changes with a file, or with any file below a directory, except for the `artifacts` of tests.
+/// Returns a number that changes with the name or the contents of a file, or of any file below a directory, except for the
+/// `artifacts` of tests.
 fn version(path: &Path, artifacts: Option<&Path>) -> u64 {
     if Some(path) == artifacts || path.ends_with(".git") {
         return 0;
     }
-    if !path.is_symlink()
-        && let Ok(entries) = fs::read_dir(path)
-    {
-        return entries.flatten().map(|entry| version(&entry.path(), artifacts)).fold(0, u64::wrapping_add);
-    }
-    let about = fs::metadata(path).ok().map(|about| (about.len(), about.modified().ok()));
-    stable_hash(format!("{} {about:?}", path.display()).as_bytes())
+    let entries = (!path.is_symlink()).then(|| fs::read_dir(path).ok()).flatten().into_iter().flatten().flatten();
+    let below = entries.map(|entry| version(&entry.path(), artifacts)).fold(0, u64::wrapping_add);
+    // Opening a named pipe would block.
+    let contents = path.is_file().then(|| File::open(path).and_then(checksum).ok());
+    stable_hash(format!("{:?} {below} {contents:?}", path.file_name()).as_bytes())
 }

@@ -81,16 +81,21 @@ fn hash_of_file(path: &str) -> io::Result<u32> {
     if let Some((_, hash)) = known.iter().find(|(other, _)| *other == version) {
         return Ok(*hash);
     }
+    let hash = checksum(file)?;
+    known.retain(|((other, ..), _)| other != path);
+    known.push((version, hash));
+    Ok(hash)
+}
+
+/// Returns the hash of the contents of a file.
+pub(in crate::search) fn checksum(file: File) -> io::Result<u32> {
     let (mut file, mut hasher) = (BufReader::with_capacity(1 << 16, file), crc32fast::Hasher::new());
     while let block @ [_, ..] = file.fill_buf()? {
         let len = block.len();
         hasher.update(block);
         file.consume(len);
     }
-    let hash = hasher.finalize();
-    known.retain(|((other, ..), _)| other != path);
-    known.push((version, hash));
-    Ok(hash)
+    Ok(hasher.finalize())
 }
 
 /// Returns the hash of the model and the features of the first processor.

@@ -35,6 +35,7 @@ use tumult_scenario::fault::{Plan, Style};
 use tumult_scenario::sim::{FaultSite, SearchOptions, SimConfig};
 
 pub(crate) use files::FileHashes;
+pub(super) use files::checksum;
 
 const PREFIX: &str = "tm1:";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
