@@ -70,6 +70,7 @@ fn findings(record: &Record) -> Option<Value> {
         "list": findings.list.iter().map(documented).collect::<Vec<_>>(),
         "coverage": findings.coverage,
         "remaining": findings.remaining(),
+        "first_pass_left": findings.first_pass_left(),
         "page": path(Findings::PAGE),
     }))
 }

@@ -72,6 +72,8 @@ pub struct Search {
     pub(super) expected_files: FileHashes,
     pub(super) isolation: Isolation,
     pub(super) patience: Duration,
+    /// Whether a run that has begun gets all of this patience, even after the time budget.
+    pub(super) finishes_runs: bool,
     /// The memory for snapshots.
     pub(super) snapshots: Bytes,
     /// The time for which a search of requests continues after a failure, unless it has a time budget. `None` ends it at once.
@@ -135,6 +137,7 @@ impl Search {
             expected_files: FileHashes::default(),
             isolation: Isolation::Auto,
             patience: PATIENCE,
+            finishes_runs: false,
             snapshots: snapshots::BUDGET,
             focus: None,
             after_failure: Some(Duration::from_secs(60)),
@@ -169,7 +172,7 @@ impl Search {
         search.time_budget = env.time_budget;
         (search.config.search.disk, search.config.search.realism) = (env.disk, env.realism);
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
-        search.patience = env.run_time_limit();
+        (search.patience, search.finishes_runs) = (env.run_time_limit(), env.patience.is_some());
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
         search.focus.clone_from(&env.focus);
         if env.fails_fast {

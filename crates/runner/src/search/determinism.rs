@@ -122,7 +122,7 @@ impl DeterminismCheck<'_> {
             // Each kind of replacement applies once.
             loop {
                 let outcome =
-                    worker.ask(&RunRequest::new(&config, record, padding, isolated), patience).map_err(failed)?;
+                    worker.ask(&RunRequest::new(&config, record, padding, isolated), &|| patience).map_err(failed)?;
                 let Some(other) = self.runner.replacement(&config, &outcome) else { return Ok(outcome) };
                 config = other;
             }

@@ -18,15 +18,15 @@ impl Evidence {
     /// Rust may have asked for those, so it needs another run.
     pub(super) fn of_recorded(subject: &Subject, config: &SimConfig, mut outcome: RunOutcome) -> Option<Self> {
         outcome.journal.as_mut()?.samples = None;
-        subject.is_standalone.then(|| Self::of(subject, config, outcome))
+        subject.is_standalone.then(|| Self::of(subject, config, &outcome))
     }
 
-    pub(super) fn of(subject: &Subject, config: &SimConfig, outcome: RunOutcome) -> Self {
-        let mut token = Token::of(&subject.id, &with_explicit_plan(config, &outcome));
+    pub(super) fn of(subject: &Subject, config: &SimConfig, outcome: &RunOutcome) -> Self {
+        let mut token = Token::of(&subject.id, &with_explicit_plan(config, outcome));
         if outcome.journal.is_some() && !outcome.has_drawn_faults() {
             // The declared rate has no effect, so the journal has the same token as in earlier versions.
             token.rate = token.rate.filter(|rate| *rate > 1);
         }
-        Self { token: token.to_string(), journal: outcome.journal }
+        Self { token: token.to_string(), journal: outcome.journal.clone() }
     }
 }

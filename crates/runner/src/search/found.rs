@@ -32,6 +32,8 @@ pub struct Found {
     pub(super) virtual_time: Duration,
     pub(super) wall: Duration,
     pub(super) failed: Option<Box<Failed>>,
+    /// The journal of the passing run that represents the test, if the search has kept it.
+    pub(super) evidence: Option<super::evidence::Evidence>,
     /// The number of faults for which an exhaustive search has run every plan without a failure.
     pub(super) tolerated: Option<u32>,
     /// The extent of a search of crash points that has found no failure.
@@ -125,6 +127,7 @@ impl Found {
             virtual_time: Duration::ZERO,
             wall: Duration::ZERO,
             failed: None,
+            evidence: None,
             tolerated: None,
             crash_states: None,
             notes: vec![],

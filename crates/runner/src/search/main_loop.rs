@@ -305,6 +305,7 @@ impl Search {
             virtual_time,
             wall,
             failed,
+            evidence: None,
             tolerated: None,
             crash_states: None,
             notes,

@@ -402,8 +402,8 @@ impl Session {
         if self.kind == TestKind::Test || found.failure().is_some_and(is_lost) {
             return None;
         }
-        if let Some(known) = found.failed.as_ref().and_then(|failed| failed.evidence.clone()) {
-            return Some(known);
+        if let Some(known) = found.failed.as_ref().map_or(&found.evidence, |failed| &failed.evidence) {
+            return Some(known.clone());
         }
         let failed = found.failed.as_ref().map(|failed| (failed.seed, &failed.config));
         let (seed, config) = failed.or(shown.map(|run| (run.seed, &run.config)))?;
@@ -414,7 +414,7 @@ impl Session {
             let patience = self.env.run_time_limit();
             runner.isolator = Arc::new(Isolator::new(Isolation::Process, position.clone(), patience));
         }
-        Some(Evidence::of(&self.subject, &config, runner.run_one(&config, false, Padding::NONE)))
+        Some(Evidence::of(&self.subject, &config, &runner.run_one(&config, false, Padding::NONE)))
     }
 
     /// Writes the summary, and the journal of the representative run.

@@ -43,8 +43,8 @@ pub(super) struct SearchState {
     planned: AtomicU64,
     /// The sum of their ledgers. A search of a million runs could not keep one for each.
     ledger: Mutex<Ledger>,
-    /// The current work, if its runs are not among the cases.
-    activity: Mutex<Option<&'static str>>,
+    /// The current work, if it replaces the number of runs, and the time that the search still needs if that is known.
+    activity: Mutex<Option<(String, Option<Duration>)>>,
     /// Whether cases go on after a failure.
     is_walking: AtomicBool,
     /// The lines about the first failure.
@@ -70,10 +70,15 @@ impl SearchState {
 
     /// Calls `work`, whose runs are not among the cases. Meanwhile the progress shows `activity` instead of their number.
     pub(super) fn while_doing<R>(&self, activity: &'static str, work: impl FnOnce() -> R) -> R {
-        *self.activity() = Some(activity);
+        let outer = self.activity().replace((activity.into(), None));
         let result = work();
-        *self.activity() = None;
+        *self.activity() = outer;
         result
+    }
+
+    /// Lets the progress show this `activity` from now on, and the time that the search still `needs`.
+    pub(super) fn describe(&self, activity: String, needs: Option<Duration>) {
+        *self.activity() = Some((activity, needs));
     }
 
     /// Calls `work`, whose cases go on after a failure.
@@ -84,7 +89,7 @@ impl SearchState {
         result
     }
 
-    fn activity(&self) -> MutexGuard<'_, Option<&'static str>> {
+    fn activity(&self) -> MutexGuard<'_, Option<(String, Option<Duration>)>> {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -172,14 +177,16 @@ impl Lines {
             return std::mem::take(&mut state.news());
         }
         self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
-        let (runs, activity) = (state.runs.load(Ordering::Relaxed), *state.activity());
+        let (runs, activity) = (state.runs.load(Ordering::Relaxed), state.activity().clone());
         let (total, unit) = self.seeds.map_or((state.planned.load(Ordering::Relaxed), "runs"), |all| (all, "seeds"));
         let after = format!("after {} s", elapsed.as_secs());
         vec![match activity {
             _ if self.has_shown_failure && !state.is_walking.load(Ordering::Relaxed) => {
                 format!("examining the failure {after}")
             }
-            Some(activity) => format!("{activity} {after}"),
+            Some((activity, needs)) => {
+                format!("{activity} {after}{}", self.time_left(needs.map(|time| time.as_secs()), elapsed))
+            }
             None if total > 1 => {
                 let needed = elapsed.as_secs().saturating_mul(total.saturating_sub(runs)).checked_div(runs);
                 format!("{runs} of {total} {unit} done {after}{}", self.time_left(Some(needed.unwrap_or(0)), elapsed))
@@ -194,9 +201,16 @@ impl Lines {
         let rest = self.budget.map(|budget| budget.saturating_sub(elapsed).as_secs());
         match need.into_iter().chain(rest).min().unwrap_or(0) {
             0 => String::new(),
-            seconds @ ..120 => format!(", about {seconds} s left"),
-            seconds => format!(", about {} min left", seconds / 60),
+            seconds => format!(", {} left", roughly(Duration::from_secs(seconds))),
         }
+    }
+}
+
+/// Describes an estimated time, as in "about 3 min".
+pub(super) fn roughly(time: Duration) -> String {
+    match time.as_secs().max(1) {
+        seconds @ ..120 => format!("about {seconds} s"),
+        seconds => format!("about {} min", seconds / 60),
     }
 }
 
@@ -241,5 +255,7 @@ mod tests {
         let mut due = |seconds| lines.due(&state, Duration::from_secs(seconds));
         assert_eq!(state.while_doing("counting", || due(10)), ["counting after 10 s"]);
         assert_eq!(due(20), ["0 of 5 seeds done after 20 s"]);
+        state.describe("case 3".into(), Some(30 * INTERVAL));
+        assert_eq!(due(40), ["case 3 after 40 s, about 5 min left"]);
     }
 }

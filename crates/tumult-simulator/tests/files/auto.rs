@@ -4,11 +4,12 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::{Ran, changed, races, run, run_in};
+use crate::{Ran, changed, races, run};
 
 const FAIL_FAST: (&str, &str) = ("TUMULT_FAIL_FAST", "1");
+const ONE_CASE: (&str, &str) = ("TUMULT_SHARD", "1/1000");
 
-fn notes(options: &str) -> String {
+pub(crate) fn notes(options: &str) -> String {
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/notes.py");
     format!(
         "title = 'notes'\nseeds = 2\nphases = {{ warmup = '0s', baseline = '3s', during = '4s' }}\n\
@@ -27,22 +28,22 @@ fn name(text: &str, variables: &[(&str, &str)]) -> String {
     format!("auto-{:x}.toml", tumult_base::stable_hash(format!("{text}{variables:?}").as_bytes()))
 }
 
-fn search(text: &str, variables: &[(&str, &str)]) -> Ran {
+pub(crate) fn search(text: &str, variables: &[(&str, &str)]) -> Ran {
     run(&name(text, variables), text, &[variables, &[("TUMULT_SEARCH", "auto")]].concat())
 }
 
-fn findings(ran: &Ran) -> Value {
+pub(crate) fn findings(ran: &Ran) -> Value {
     let summary = fs::read(ran.folder.join("out/experiment-files/notes/summary.json")).unwrap();
     serde_json::from_slice::<Value>(&summary).unwrap()["findings"].take()
 }
 
 /// Returns the sum of a column of the coverage.
-fn cases(ran: &Ran, column: &str) -> u64 {
+pub(crate) fn cases(ran: &Ran, column: &str) -> u64 {
     findings(ran)["coverage"].as_array().expect(&ran.report).iter().map(|row| row[column].as_u64().unwrap()).sum()
 }
 
 #[track_caller]
-fn assert_clean(ran: &Ran) {
+pub(crate) fn assert_clean(ran: &Ran) {
     assert!(
         ran.code == 0 && ran.report.contains("no new failure mode\n") && !ran.report.contains("warning"),
         "{}",
@@ -203,7 +204,7 @@ fn row_of_the_page_after_a_redirect_is_no_part_of_the_write() {
 #[test]
 fn write_that_must_be_refused_needs_no_effect() {
     let text = changed(&races::file("register/{n} register/{n}", "unique"), "search = 'races'", "");
-    assert_clean(&search(&changed(&text, "'POST' }]", "'POST', status = 409 }]"), &[("TUMULT_TIME", "1ms")]));
+    assert_clean(&search(&changed(&text, "'POST' }]", "'POST', status = 409 }]"), &[ONE_CASE]));
 }
 
 #[test]
@@ -234,7 +235,7 @@ fn shop_with_bank(options: &str, read: &str, limit: (&str, &str)) -> Ran {
 
 #[test]
 fn call_in_another_protocol_needs_a_read_from_its_receiver() {
-    let shop = |read: &str| shop_with_bank("private same-key", read, ("TUMULT_TIME", "1ms"));
+    let shop = |read: &str| shop_with_bank("private same-key", read, ONE_CASE);
     let (unseen, seen) = (shop(""), shop("{ http = 'http://bank:8000/{n}' }"));
     let message = "inconclusive: charges: the calls of `POST /{n}` to bank cannot be compared";
     assert!(unseen.code == 1 && unseen.report.contains(message), "{}", unseen.report);
@@ -258,7 +259,7 @@ fn repeated_call_fails_unless_it_has_the_same_key_or_its_receiver_shows_that_it_
 
 #[test]
 fn flow_that_shows_nothing_does_not_pass_silently() {
-    let briefly = |from, to| search(&changed(&notes(""), from, to), &[("TUMULT_TIME", "1ms")]);
+    let briefly = |from, to| search(&changed(&notes(""), from, to), &[ONE_CASE]);
     let broken = search(&changed(&notes(""), "{n}' }", "{n}', expect = 'third' }"), &[]);
     broken.assert_fails_with(&["fails without any fault of the search: no `third`"]);
     assert!(!broken.report.contains("no new failure mode"), "{}", broken.report);
@@ -267,16 +268,4 @@ fn flow_that_shows_nothing_does_not_pass_silently() {
     let half = briefly("'second'", "'first'");
     let is_named = |method: &str| half.report.contains(&format!("nothing shows whether `{method} "));
     assert!(half.code == 1 && is_named("PUT") && !is_named("POST"), "{}", half.report);
-}
-
-#[test]
-fn search_resumes_and_shards() {
-    let (text, briefly) = (notes(""), [("TUMULT_TIME", "1ms"), ("TUMULT_JOBS", "1"), ("TUMULT_SEARCH", "auto")]);
-    let first = run("auto-resumed.toml", &text, &briefly);
-    assert_clean(&first);
-    assert!(cases(&first, "tried") == 1 && first.report.contains("run it again to continue"), "{}", first.report);
-    assert_eq!(cases(&run_in(first.folder.clone(), "auto-resumed.toml", &briefly), "tried"), 2);
-
-    let shares = ["1/2", "2/2"].map(|shard| cases(&search(&text, &[briefly[0], ("TUMULT_SHARD", shard)]), "planned"));
-    assert!(shares[0].abs_diff(shares[1]) <= 1 && shares[0] + shares[1] == cases(&first, "planned"), "{shares:?}");
 }

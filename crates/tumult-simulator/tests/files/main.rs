@@ -12,6 +12,7 @@ mod dumps;
 mod effects;
 mod failed_starts;
 mod failure_modes;
+mod first_pass;
 mod flows;
 mod http;
 mod logins;

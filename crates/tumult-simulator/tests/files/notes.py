@@ -38,6 +38,10 @@ def show(name: str) -> str:
 def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
     if session == "login":
         return 200, SESSION
+    if "busy" in OPTIONS:
+        sum(range(10**15))
+    if "heartbeat" in OPTIONS:
+        os.utime(HEARTBEAT)
     if session == "metrics":
         return 200, f"writes {len(WRITES)}"
     if session != SESSION and "sessions" in OPTIONS:
@@ -53,6 +57,11 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
     return 200, ""
 
 
+if "heartbeat" in OPTIONS:
+    HEARTBEAT = os.open("heartbeat", os.O_CREAT | os.O_WRONLY)
+    if "removed" in OPTIONS:
+        os.remove("heartbeat")
+    sync(".")
 if "pid-file" in OPTIONS:
     open("pid", "x").close()
 if "lease" in OPTIONS:

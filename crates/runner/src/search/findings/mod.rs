@@ -95,6 +95,9 @@ pub struct Coverage {
     pub tried: u64,
     /// The number of those that have had a finding.
     pub failed: u64,
+    /// The number of those that belong to the first pass and have not run.
+    #[serde(default)]
+    pub first_pass_left: u64,
 }
 
 /// The effect of a finding on the verdict, from the most to the least urgent.
@@ -187,6 +190,7 @@ impl Findings {
         sum.planned = sum.planned.saturating_add(other.planned);
         sum.tried = sum.tried.saturating_add(other.tried);
         sum.failed = sum.failed.saturating_add(other.failed);
+        sum.first_pass_left = sum.first_pass_left.saturating_add(other.first_pass_left);
     }
 
     /// Returns whether a finding fails the search. The list is then the report of its test.

@@ -25,6 +25,11 @@ impl Findings {
         directed.map(|it| it.planned.saturating_sub(it.tried)).fold(0, u64::saturating_add)
     }
 
+    /// Returns the number of those that belong to the first pass.
+    pub fn first_pass_left(&self) -> u64 {
+        self.coverage.iter().map(|cases| cases.first_pass_left).fold(0, u64::saturating_add)
+    }
+
     /// Says which cases have run, and which remain.
     pub fn extent(&self) -> String {
         let mut parts = VecMap::<Part, [u64; 2]>::new();
@@ -36,9 +41,11 @@ impl Findings {
             let whole = if part.is_directed() { format!(" of {planned}") } else { String::new() };
             format!("{}: {tried}{whole}", part.name())
         };
-        let rest = match self.remaining() {
-            0 => String::new(),
-            count => format!("; run it again to continue with the remaining {}", counted(count, "case")),
+        let rest = format!("; run it again to continue with the remaining {}", counted(self.remaining(), "case"));
+        let rest = match (self.remaining(), self.first_pass_left()) {
+            (0, _) => String::new(),
+            (_, 0) => rest,
+            (_, left) => format!("{rest}, {left} of them in the first pass"),
         };
         format!("tried {}{rest}", parts.into_iter().map(share).collect::<Vec<_>>().join(", "))
     }

@@ -1,10 +1,11 @@
 //! Runs in their own processes: when they are needed, and the pool of workers that makes them.
 
 mod continued;
+mod cutoff;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::padding::Padding;
 use super::runner::Runner;
@@ -45,6 +46,7 @@ pub(super) struct Isolator {
     /// Workers without a current run, the one that was used last at the end. There are fewer than jobs and [`STARTS`] together.
     idle: Mutex<Vec<(Worker, Lineage)>>,
     snapshots: Mutex<Snapshots>,
+    cutoff: Mutex<Option<Instant>>,
 }
 
 /// Duration of a run that repeats one which hung.
@@ -63,6 +65,7 @@ impl Isolator {
             asked: AtomicBool::new(false),
             idle: Mutex::default(),
             snapshots: Mutex::default(),
+            cutoff: Mutex::default(),
         }
     }
 
@@ -100,7 +103,9 @@ impl Isolator {
     }
 
     fn ask(&self, worker: &mut Worker, request: &RunRequest) -> Result<RunOutcome, String> {
-        let outcome = worker.ask(request, self.patience.saturating_mul(SLOWDOWN_MAX).saturating_add(START_LIMIT))?;
+        let patience = self.patience.saturating_mul(SLOWDOWN_MAX).saturating_add(START_LIMIT);
+        // A worker that is still busy at the cutoff has not failed.
+        let outcome = worker.ask(request, &|| patience.min(self.time_left())).inspect_err(|_| _ = self.time_left())?;
         self.snapshots().has_executables |= !outcome.executables.files.is_empty();
         Ok(outcome)
     }

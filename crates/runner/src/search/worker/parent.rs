@@ -83,14 +83,18 @@ impl Worker {
         link::receive(&mut self.answers)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
 
-    /// Makes the worker run `request`, within `patience`. A run that crashed is repeated and recorded, so that the time
-    /// of the crash and the last events are known.
+    /// Makes the worker run `request`, each time within the current `patience`. A run that crashed is repeated and
+    /// recorded, so that the time of the crash and the last events are known.
     ///
     /// # Errors
     /// Returns how the worker failed, as the end of a sentence. The worker cannot be used afterwards.
-    pub(in crate::search) fn ask(&mut self, request: &RunRequest, patience: Duration) -> Result<RunOutcome, String> {
+    pub(in crate::search) fn ask(
+        &mut self,
+        request: &RunRequest,
+        patience: &dyn Fn() -> Duration,
+    ) -> Result<RunOutcome, String> {
         let mut once = |request| {
-            self.exchange(request, patience)
+            self.exchange(request, patience())
                 .map_err(|e| self.describe_failure(&e, &format!("at seed {}", request.seed_of_run())))
         };
         let mut outcome = once(request)?;

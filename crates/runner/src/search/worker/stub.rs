@@ -17,7 +17,7 @@ impl Worker {
         Err("this system does not support worker processes".into())
     }
 
-    pub(in crate::search) fn ask(&mut self, _: &RunRequest, _: Duration) -> Result<RunOutcome, String> {
+    pub(in crate::search) fn ask(&mut self, _: &RunRequest, _: &dyn Fn() -> Duration) -> Result<RunOutcome, String> {
         match *self {}
     }
 }

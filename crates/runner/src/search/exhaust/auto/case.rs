@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::Aim;
 use super::crashes::Crash;
 use crate::search::findings::{Finding, Part, Stop};
 use crate::search::token::Token;
@@ -21,17 +22,24 @@ pub(in crate::search::exhaust) struct Case {
     pub(super) config: SimConfig,
     /// Set if it is a crash point.
     pub(super) crash: Option<Arc<Crash>>,
+    /// Set if it is a candidate for the first pass.
+    pub(super) aim: Option<Aim>,
+    pub(super) is_in_first_pass: bool,
 }
 
 impl Case {
     pub(in crate::search::exhaust) fn new(part: Part, work: String, condition: String, config: SimConfig) -> Self {
-        let mut case = Self { part, work, condition, config, crash: None };
+        let mut case = Self { part, work, condition, config, crash: None, aim: None, is_in_first_pass: false };
         if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
             case.part = Part::Startup;
         }
         let (part, work) = (case.part.name().to_owned(), case.work.clone());
         case.config.search.site = Some(FaultSite { part, work, follows_rewrite: false });
         case
+    }
+
+    pub(in crate::search::exhaust) fn with_aim(self, aim: Option<Aim>) -> Self {
+        Self { aim, ..self }
     }
 
     /// Returns the case of a token, based on `config`, the settings of the search.
@@ -43,6 +51,8 @@ impl Case {
             condition: "the pinned run is repeated".into(),
             config,
             crash: None,
+            aim: None,
+            is_in_first_pass: true,
         }
     }
 

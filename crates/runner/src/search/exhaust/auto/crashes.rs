@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Case, Survey};
+use super::{Aim, BasicFault, Case, Survey};
 use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
 use tumult_base::{OrderBy, Time};
-use tumult_kernel::disk::{Lost, PendingParts};
+use tumult_kernel::disk::{CrashMoment, Lost, PendingParts};
 use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
@@ -56,10 +56,19 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
         if !known.insert((work, piece.len())) {
             continue;
         }
-        for (pass, (_, point)) in spread(piece).into_iter().take(POINTS_MAX) {
-            let pass = variant + pass + usize::from(is_tried_late(&point.at));
+        let mut chosen = spread(piece);
+        chosen.truncate(POINTS_MAX);
+        // Just before its last sync, a write has changed the most without being complete.
+        let urgency = |point: &Point| (matches!(point.at.moment, CrashMoment::BeforeSync(_)), time(point));
+        let first = chosen.iter().map(|(_, (_, point))| urgency(point)).max();
+        for (pass, (_, point)) in chosen {
+            let (pass, is_first) =
+                (variant + pass + usize::from(is_tried_late(&point.at)), Some(urgency(point)) == first);
             let cases = at_point(survey, point, &work.1, occasion(survey, work, time(point)));
-            ranked.extend(cases.map(|(turn, case)| ((pass + turn, time(point)), case)));
+            ranked.extend(cases.map(|(turn, mut case)| {
+                case.aim.take_if(|_| !is_first);
+                ((pass + turn, time(point)), case)
+            }));
         }
     }
     // Within a pass, each run continues from the snapshot of the one before it.
@@ -104,7 +113,9 @@ fn at_point(survey: &Survey<'_>, point: &Point, work: &str, occasion: String) ->
         let config = point.config_of((survey.config, ready_at), &survey.run.process_names, lost.clone());
         let mut case = Case::new(Part::CrashPoints, work.to_owned(), crash.condition(lost), config);
         case.config.search.site.as_mut().expect("a new case has one").follows_rewrite = follows_rewrite;
-        (if lost.is_empty() { 0 } else { index }, Case { crash: Some(Arc::clone(&crash)), ..case })
+        let (turn, fault) = if lost.is_empty() { (0, BasicFault::Kill) } else { (index, BasicFault::PowerLoss) };
+        let aim = Some(Aim { fault, data: [crash.machine.clone()].into() });
+        (turn, Case { crash: Some(Arc::clone(&crash)), aim, ..case })
     })
 }
 

@@ -1,4 +1,5 @@
-//! [`Schedule`]: gives each part a share of the real time. The order within a part does not depend on it.
+//! [`Schedule`]: gives each part a share of the real time, within the first pass and then after it. The order within a part
+//! does not depend on it.
 
 use std::time::Duration;
 
@@ -63,16 +64,41 @@ impl Schedule {
         self.cases.keys().map(|part| self.rest(*part).len()).sum()
     }
 
+    pub(super) fn remaining_directed(&self) -> usize {
+        self.cases.keys().filter(|part| part.is_directed()).map(|part| self.rest(*part).len()).sum()
+    }
+
+    /// Returns the number of cases of the first pass that have not run, and of all its cases.
+    pub(super) fn first_pass(&self) -> [usize; 2] {
+        let count = |cases: &[Case]| cases.partition_point(|case| case.is_in_first_pass);
+        let left = self.cases.keys().map(|part| count(self.rest(*part))).sum();
+        [left, self.cases.values().map(|cases| count(cases)).sum()]
+    }
+
+    /// Returns the number of cases that have run.
+    pub(super) fn tried(&self) -> usize {
+        self.done.values().map(|done| done.tried).sum()
+    }
+
+    /// Estimates the time for this number of further cases, once one has run.
+    pub(super) fn time_for(&self, cases: usize) -> Option<Duration> {
+        let spent: Duration = self.done.values().map(|done| done.spent).sum();
+        (self.tried() > 0).then(|| spent.mul_f64(cases as f64 / self.tried() as f64))
+    }
+
     /// Returns the unfinished part that has had the least of its share.
     pub(super) fn next(&self) -> Option<Part> {
         let unfinished = self.cases.keys().copied().filter(|part| !self.rest(*part).is_empty());
-        unfinished.min_by_key(|part| (self.done[part].spent + self.head_start) / share(*part))
+        let used = |part: &Part| (self.done[part].spent + self.head_start) / share(*part);
+        unfinished.min_by_key(|part| (!self.rest(*part)[0].is_in_first_pass, used(part)))
     }
 
     /// Returns the cases of the next turn of a part. Later turns are longer, which keeps the `jobs` busy.
     pub(super) fn turn(&self, part: Part, jobs: usize) -> &[Case] {
         let (rest, len) = (self.rest(part), (self.done[&part].tried / 2).clamp(jobs, jobs.saturating_mul(TURN_MAX)));
-        &rest[..len.min(rest.len())]
+        let mut passes =
+            rest[..len.min(rest.len())].chunk_by(|one, next| one.is_in_first_pass == next.is_in_first_pass);
+        passes.next().unwrap_or_default()
     }
 
     /// Counts the next case of a part.
@@ -87,24 +113,21 @@ impl Schedule {
     }
 
     pub(super) fn coverage(&self) -> Vec<Coverage> {
-        let mut all = VecMap::<(Part, &str, String), [u64; 3]>::new();
+        let mut all = VecMap::<(Part, &str, String), [u64; 4]>::new();
         for (index, case) in self.cases.values().flat_map(|cases| cases.iter().enumerate()) {
             let fault = case.faults().next().filter(|_| case.part.is_directed());
             let fault = fault.map_or_else(|| "random".into(), |fault| fault.what.kind().to_string());
-            let ([planned, tried, failed], done) =
+            let ([planned, tried, failed, left], done) =
                 (all.get_or_default((case.part, &case.work, fault)), &self.done[&case.part]);
             *planned += 1;
             *tried += u64::from(index < done.tried);
             *failed += u64::from(done.failed.contains(&index));
+            *left += u64::from(case.is_in_first_pass && index >= done.tried);
         }
-        let row = |((part, work, fault), [planned, tried, failed]): ((Part, &str, String), [u64; 3])| Coverage {
-            part,
-            work: work.to_owned(),
-            fault,
-            planned,
-            tried,
-            failed,
-        };
+        let row =
+            |((part, work, fault), [planned, tried, failed, first_pass_left]): ((Part, &str, String), [u64; 4])| {
+                Coverage { part, work: work.to_owned(), fault, planned, tried, failed, first_pass_left }
+            };
         all.into_iter().map(row).collect()
     }
 }

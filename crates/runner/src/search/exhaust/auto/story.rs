@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::trial::defect_of;
 use super::{Auto, Case};
 use crate::search::builder::Search;
+use crate::search::evidence::Evidence;
 use crate::search::findings::{Finding, Key, Part, Standing};
 use crate::search::found::Failed;
 use crate::search::main_loop::RunDigest;
@@ -25,17 +26,34 @@ const FOLDER: &str = "findings";
 
 impl Auto<'_> {
     /// Returns the finding with its story, and its report. The bug that a failure mode expects needs neither.
-    /// The report takes the `run` of the case, if the finding is its main failure.
+    /// The report takes the `run` of the case, if the finding is its `main` failure.
     pub(super) fn explain(
+        &self,
+        case: &Case,
+        mut finding: Finding,
+        (config, main, run): (&SimConfig, &Failure, Option<RunDigest>),
+    ) -> (Finding, Option<Box<Failed>>) {
+        if self.search.symptoms.is_some() {
+            return (finding, None);
+        }
+        self.search.state.describe(format!("explaining a finding: {}", finding.sentence), None);
+        let (finding, failed) =
+            self.until_cutoff(|| self.tell(case, finding.clone(), (config, run))).unwrap_or_else(|| {
+                finding.story.push("the time ended before the rest of this story; REPLAY prints it".into());
+                let token = finding.token.clone();
+                let evidence = Some(Evidence { token: token.clone(), journal: None });
+                (finding, Box::new(Failed { token, evidence, ..Failed::unreported(0, config.seed, main.clone()) }))
+            });
+        (finding, Some(failed))
+    }
+
+    fn tell(
         &self,
         case: &Case,
         finding: Finding,
         (config, run): (&SimConfig, Option<RunDigest>),
-    ) -> (Finding, Option<Box<Failed>>) {
+    ) -> (Finding, Box<Failed>) {
         let (search, runs) = (self.search, finding.runs);
-        if search.symptoms.is_some() {
-            return (finding, None);
-        }
         let runner = Runner { wanted: Some(finding.key.clone()), ..self.runner.without_stopping(self.runner.deadline) };
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
         let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, &finding.key) {
@@ -53,7 +71,7 @@ impl Auto<'_> {
             .folder
             .as_ref()
             .map(|it| if search.bug.is_some() { it.clone() } else { it.join(FOLDER).join(&finding.id) });
-        let found = Search { folder, ..alone }.conclude(&runner, &[(0, run)], None, self.begun.elapsed());
+        let found = Search { folder, ..alone }.conclude(&runner, &[(0, run)], None, self.clock.begun.elapsed());
         let failed = found.failed.expect("the run has failed");
         if !failed.failure.is_of_system() {
             finding.story.insert(0, format!("it does not replay: {}", failed.failure));
@@ -63,7 +81,7 @@ impl Auto<'_> {
             failed.page.as_ref().zip(search.folder.as_ref()).and_then(|(page, folder)| page.strip_prefix(folder).ok());
         let token: Token = failed.token.parse().expect("this search has made it");
         let (page, replay) = (page.map(|page| page.display().to_string()), search.subject.command(&token));
-        (Finding { token: failed.token.clone(), replay, page, ..finding }, Some(failed))
+        (Finding { token: failed.token.clone(), replay, page, ..finding }, failed)
     }
 
     /// Returns a run with the same failure as that of `config`, but with fewer random faults or a smaller loss.

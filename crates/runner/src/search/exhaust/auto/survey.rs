@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::case::{Case, stop_of};
-use super::{crashes, pins, random};
+use super::{crashes, first_pass, pins, random};
 use crate::search::builder::Search;
 use crate::search::exhaust::crash_points::Point;
 use crate::search::exhaust::requests::audit::flows;
@@ -59,7 +59,8 @@ impl<'a> Survey<'a> {
                 *rank += 1;
             }
         }
-        ranked.order_by(|(rank, case)| (case.part, *rank));
+        first_pass::choose(ranked.iter_mut().map(|(_, case)| case));
+        ranked.order_by(|(rank, case)| (case.part, !case.is_in_first_pass, *rank));
         let all = pins::restrict(self.search, ranked.into_iter().map(|(_, case)| case).collect());
         let ((_, shard), mut parts) = (self.search.only_case(), VecMap::<Part, Vec<Case>>::new());
         for case in all.into_iter().skip(shard.index as usize - 1).step_by(shard.count as usize) {

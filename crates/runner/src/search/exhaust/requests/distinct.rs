@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
+use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, completed_write, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
 use tumult_base::{VecSet, counted, shortened};
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
@@ -28,6 +28,8 @@ pub(super) struct Request<'a> {
     pub(super) is_answered: bool,
     /// Whether it is the first one of its shape.
     pub(super) is_first: bool,
+    /// The data of the write that it completes, if it does.
+    pub(super) write: Option<VecSet<String>>,
 }
 
 /// The requests of that period.
@@ -67,7 +69,8 @@ impl<'a> Requests<'a> {
                 (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, &ended[index], period.start))?;
             // A request that reaches beyond the period lacks one of its two moments.
             let is_first = known.insert((shape.clone(), is_sent, is_answered));
-            Some(Request { index, exchange, shape, is_sent, is_answered, is_first })
+            let write = completed_write(exchange, &ended[index]);
+            Some(Request { index, exchange, shape, is_sent, is_answered, is_first, write })
         };
         Self { run, all: exchanges.iter().enumerate().filter_map(request).collect(), is_of_startup: false, period }
     }

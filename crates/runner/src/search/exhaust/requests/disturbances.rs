@@ -6,6 +6,7 @@ use super::distinct::{Moment, Request, Requests, describe};
 use super::focus::Focus;
 use super::plain_test::PLAIN_TEST;
 use super::shape::{ends_session, may_write, only_prepares};
+use crate::search::exhaust::auto::{Aim, BasicFault};
 use crate::search::exhaust::walk::Trial;
 use crate::search::subject::Subject;
 use tumult_base::{Time, VecMap, VecSet};
@@ -33,6 +34,8 @@ pub(super) struct Place {
     pub(super) follows: Option<Trial>,
     /// Whether its faults come early, as those of a write do.
     pub(super) is_urgent: bool,
+    /// The data of the write for which it can stand in the first pass of `auto`.
+    pub(super) write: Option<VecSet<String>>,
 }
 
 impl Place {
@@ -40,7 +43,20 @@ impl Place {
         let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
         let words = describe(requests.run, request.exchange) + &context;
         let (process, request_at) = (request.exchange.sender, Some(request.exchange.sent));
-        Self { words, process, request_at, disturbances, follows: None, is_urgent: false }
+        Self { words, process, request_at, disturbances, follows: None, is_urgent: false, write: None }
+    }
+
+    /// Returns the aim of one of its faults.
+    pub(super) fn aim(&self, fault: &PlannedFault) -> Option<Aim> {
+        let When::On(condition) = &fault.when else { return None };
+        let fault = match fault.what {
+            What::Disconnect(_) if condition.pattern()?.reply.is_some() => BasicFault::LostReply,
+            What::Cancel(_) => BasicFault::LostReply,
+            What::Kill(_) => BasicFault::Kill,
+            What::PowerLoss(_) => BasicFault::PowerLoss,
+            _ => return None,
+        };
+        Some(Aim { fault, data: self.write.clone()? })
     }
 }
 
@@ -105,7 +121,7 @@ pub(super) fn at_requests<'a>(
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
         });
         let is_urgent = may_write(request.exchange) && oracle.covers(requests.run, request.exchange.sender);
-        Some(Place { is_urgent, ..Place::at(requests, request, disturbances.collect()) })
+        Some(Place { is_urgent, write: request.write.clone(), ..Place::at(requests, request, disturbances.collect()) })
     };
     chosen.filter(|it| !ends_session(it.exchange)).filter_map(place).filter(|it| !it.disturbances.is_empty()).collect()
 }
@@ -191,6 +207,7 @@ pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> 
                 disturbances,
                 follows: None,
                 is_urgent: true,
+                write: Some(VecSet::new()),
             });
         }
     }

@@ -98,7 +98,7 @@ impl Places {
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
             let machine = it.fault.what.processes()[0];
             let words = it.words.replace("the sender", machine).replace("the receiver", machine);
-            Case::new(part, work, format!("{words} {}", place.words), config)
+            Case::new(part, work, format!("{words} {}", place.words), config).with_aim(place.aim(&it.fault))
         };
         self.trials.iter().map(case).collect()
     }

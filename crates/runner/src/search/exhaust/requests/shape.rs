@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use crate::secrets::masked;
-use tumult_base::message::{Meaning, Message, Operation, Verb};
-use tumult_base::{VecSet, is_value, words};
+use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
+use tumult_base::{VecSet, fixed_words, is_value, words};
 use tumult_scenario::requests::Exchange;
 
 /// Number of words that tell messages apart, and statements or scripts.
@@ -95,6 +95,17 @@ pub(super) fn may_write(exchange: &Exchange) -> bool {
         _ => false,
     };
     exchange.operations().any(writes) || exchange.operations().next().is_none() && !only_prepares(exchange)
+}
+
+/// Returns the tables, keys or paths, without their values, of the write that a request completes. It ends the transactions
+/// of the operations `ended`.
+pub(super) fn completed_write(exchange: &Exchange, ended: &[&Operation]) -> Option<VecSet<String>> {
+    let session = exchange.reply_parts().iter().rev().find_map(|message| message.session);
+    let targets = exchange.operations().chain(ended.iter().copied()).flat_map(|operation| &operation.targets);
+    let data: VecSet<String> = targets.map(|target| fixed_words(target).collect()).collect();
+    let names_its_targets = |operation: &Operation| matches!(operation.verb, Verb::Commit | Verb::Idempotent);
+    let only_read = data.is_empty() && exchange.operations().any(names_its_targets);
+    (may_write(exchange) && !only_read && session.is_none_or(|session| session == Session::Idle)).then_some(data)
 }
 
 pub(super) fn ends_session(exchange: &Exchange) -> bool {

@@ -112,6 +112,7 @@ impl FoundWire {
             virtual_time: self.virtual_time,
             wall: self.wall,
             failed: self.failed.map(failed),
+            evidence: None,
             tolerated: self.tolerated,
             crash_states: self.crash_states,
             notes: self.notes,

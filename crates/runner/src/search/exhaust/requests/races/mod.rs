@@ -25,7 +25,7 @@ use super::references::run_plainly;
 use crate::search::builder::Search;
 use crate::search::census::headline;
 use crate::search::exhaust::End;
-use crate::search::exhaust::auto::{Case, Survey};
+use crate::search::exhaust::auto::{Aim, BasicFault, Case, Survey};
 use crate::search::exhaust::walk::{Round, Trial, Walk};
 use crate::search::findings::Part;
 use crate::search::found::Found;
@@ -94,9 +94,10 @@ impl Search {
             return vec![];
         }
         let case = |race: Race| {
-            let start = &first.listing.exchanges[race.script.start];
-            let (work, pair) = (survey.work_of(start.sender, Some(start.sent)), describe_pair(&race.script));
-            Case::new(Part::Races, work, format!("{pair} overlap"), race.config(&config, first.executables.ready_at))
+            let work = held_work(survey, &first, &race.script);
+            let aim = race.script.is_symmetric().then(|| Aim { fault: BasicFault::Copy, data: VecSet::new() });
+            let config = race.config(&config, first.executables.ready_at);
+            Case::new(Part::Races, work, format!("{} overlap", describe_pair(&race.script)), config).with_aim(aim)
         };
         self.survey_races(&first, &gaps).into_iter().map(case).collect()
     }
@@ -141,6 +142,19 @@ impl Search {
             End::Passed | End::Interrupted => format!("no counterexample in {extent}"),
         }
     }
+}
+
+/// Names the work that a race holds. Its requests have other times in the survey than in the `run` in which they take turns.
+fn held_work(survey: &Survey<'_>, run: &RunOutcome, script: &Script) -> String {
+    let start = &run.listing.exchanges[script.start];
+    if !run.listing.races.turns.contains_key(&script.start) {
+        let is_background = !script.is_in_startup && !run.listing.observations.clients.contains(&start.sender);
+        return survey.work_of(start.sender, (!is_background).then_some(start.sent));
+    }
+    let words = workload::words_of(start);
+    let is_alike = |other: &&Exchange| other.sender == start.sender && workload::words_of(other) == words;
+    let counterpart = survey.run.listing.exchanges.iter().rfind(is_alike).unwrap_or(start);
+    survey.work_of(start.sender, Some(counterpart.sent))
 }
 
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.

@@ -207,7 +207,7 @@ impl<'a> Workload<'a> {
     }
 }
 
-fn words_of(request: &Exchange) -> String {
+pub(super) fn words_of(request: &Exchange) -> String {
     main_message(request).map(|main| outline(main, WORDS)).unwrap_or_default()
 }
 

@@ -1,0 +1,58 @@
+//! [`Clock`]: the instants at which a search stops starting cases, and at which it abandons those that still run.
+
+use std::time::{Duration, Instant};
+
+use crate::search::builder::Search;
+use crate::search::runner::Runner;
+
+/// The time limit of a search for which the user has given none. It does not end the first pass.
+const TIME: Duration = Duration::from_secs(600);
+/// A search ends within a tenth of its time after the limit, or within this time if that is longer.
+const OVERRUN: Duration = Duration::from_secs(2);
+/// The part of the overrun in which the search ends its workers and writes its results.
+const WRAP_UP: Duration = Duration::from_millis(400);
+
+#[derive(Clone, Copy)]
+pub(super) struct Clock {
+    pub(super) begun: Instant,
+    /// The end of the time that the user has given.
+    limit: Option<Instant>,
+    pub(super) cutoff: Option<Instant>,
+}
+
+impl Clock {
+    pub(super) fn new(search: &Search, runner: &Runner<'_>, begun: Instant) -> Self {
+        let limited = runner.deadline.zip(search.time_budget).filter(|_| !search.finishes_runs);
+        let cutoff = limited.map(|(limit, time)| limit + OVERRUN.max(time / 10).saturating_sub(WRAP_UP));
+        Self { begun, limit: runner.deadline, cutoff }
+    }
+
+    /// Sets time aside for the run that checks determinism at the end: that of one run, but at most a quarter.
+    pub(super) fn reserve(&mut self, run_time: Duration) {
+        let reserve = self.limit.map_or(Duration::ZERO, |limit| run_time.min((limit - self.begun) / 4));
+        self.limit.iter_mut().chain(&mut self.cutoff).for_each(|instant| *instant -= reserve);
+    }
+
+    /// Returns the instant from which no case begins.
+    pub(super) fn deadline(&self, is_in_first_pass: bool) -> Option<Instant> {
+        self.limit.or_else(|| (!is_in_first_pass).then(|| self.begun + TIME))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_time_that_the_user_has_given_ends_the_first_pass() {
+        let (begun, run_time) = (Instant::now(), Duration::from_secs(3));
+        let deadlines = |limit: Option<Instant>| {
+            let mut clock = Clock { begun, limit, cutoff: None };
+            clock.reserve(run_time);
+            [true, false].map(|is_in_first_pass| clock.deadline(is_in_first_pass))
+        };
+        assert_eq!(deadlines(None), [None, Some(begun + TIME)]);
+        assert_eq!(deadlines(Some(begun + 5 * run_time)), [Some(begun + 4 * run_time); 2]);
+        assert_eq!(deadlines(Some(begun + run_time)), [Some(begun + run_time * 3 / 4); 2]);
+    }
+}

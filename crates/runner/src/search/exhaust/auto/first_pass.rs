@@ -1,0 +1,35 @@
+//! The first pass: the cases that a search must have run before it can pass. Each write gets each basic fault once.
+
+use super::Case;
+use crate::search::findings::Part;
+use tumult_base::VecSet;
+
+/// The faults that each write gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::search::exhaust) enum BasicFault {
+    /// The write may have taken effect, but its caller does not learn that.
+    LostReply,
+    Kill,
+    PowerLoss,
+    /// The work overlaps with its own copy.
+    Copy,
+}
+
+/// The question that a case can answer for the first pass.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::search::exhaust) struct Aim {
+    pub(in crate::search::exhaust) fault: BasicFault,
+    /// The tables, keys, paths or disk of the write. They tell the writes of one piece of work apart.
+    pub(in crate::search::exhaust) data: VecSet<String>,
+}
+
+/// Marks the first case with each aim in each piece of work.
+pub(super) fn choose<'a>(cases: impl Iterator<Item = &'a mut Case>) {
+    let mut known = VecSet::new();
+    for case in cases {
+        let Some(Aim { fault, data }) = case.aim.take() else { continue };
+        // A start can create hundreds of tables, and each of its cases runs from scratch.
+        let data = Some(data).filter(|_| case.part != Part::Startup);
+        case.is_in_first_pass = known.insert((case.part, case.work.clone(), fault, data));
+    }
+}

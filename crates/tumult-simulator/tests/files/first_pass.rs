@@ -1,0 +1,68 @@
+//! The cases of `search = "auto"`, and its end when the time runs out.
+
+use crate::auto::{assert_clean, cases, findings, notes, search};
+use crate::{Ran, changed, races, run, run_in};
+
+/// The search ends after one case, however slow the machine is.
+const BRIEFLY: [(&str, &str); 4] =
+    [("TUMULT_TIME", "1ms"), ("TUMULT_PATIENCE", "10m"), ("TUMULT_JOBS", "1"), ("TUMULT_SEARCH", "auto")];
+
+/// Returns the sum of some `columns` of the coverage, for one part and for the work whose name has a prefix.
+fn count(ran: &Ran, (part, work): (&str, &str), columns: &[&str]) -> u64 {
+    let findings = findings(ran);
+    let rows = findings["coverage"].as_array().expect(&ran.report).iter();
+    let rows = rows.filter(|row| row["part"] == part && row["work"].as_str().unwrap().starts_with(work));
+    rows.flat_map(|row| columns.iter().map(|column| row[column].as_u64().unwrap())).sum()
+}
+
+/// Returns the number of cases in the first pass of a search that has not got beyond it.
+fn first_pass(ran: &Ran, part: &str, work: &str) -> u64 {
+    count(ran, (part, work), &["tried", "first_pass_left"])
+}
+
+#[test]
+fn each_write_gets_each_basic_fault_once() {
+    let ran = search(&notes(""), &BRIEFLY);
+    let of = |work| ["requests", "crash-points", "operations"].map(|part| first_pass(&ran, part, work));
+    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 2, 0], [3, 2, 0], [0; 3]], "{}", findings(&ran));
+
+    let share = |shard| search(&notes(""), &[&BRIEFLY[..], &[("TUMULT_SHARD", shard)]].concat());
+    let shares = ["1/2", "2/2"].map(|shard| cases(&share(shard), "planned"));
+    assert!(shares[0].abs_diff(shares[1]) <= 1 && shares[0] + shares[1] == cases(&ran, "planned"), "{shares:?}");
+}
+
+#[test]
+fn each_write_of_concurrent_flows_races_with_its_copy() {
+    let text = changed(&races::file("order/{n}", ""), "search = 'races'", "");
+    let text = changed(&text, "title = 'races'", "title = 'notes'");
+    let other = "{ name = 'visitor', request = [{ http = 'http://web:8000/register/{n}', method = 'POST' }] }";
+    let ran = search(&changed(&text, "workload = [", &format!("workload = [{other}, ")), &BRIEFLY);
+    let copies = ["POST /order/", "POST /register/"].map(|work| first_pass(&ran, "races", work));
+    assert_eq!(copies, [1, 1], "{}", findings(&ran));
+}
+
+#[test]
+fn running_out_of_time_passes_only_after_the_first_pass() {
+    let variables = [&BRIEFLY[..], &[("TUMULT_SHARD", "1/5")]].concat();
+    let (mut ran, mut tried) = (run("auto-resumed.toml", notes(""), &variables), 1);
+    while cases(&ran, "first_pass_left") > 0 {
+        ran.assert_fails_with(&["inconclusive: ", "of the first pass, and the rest needs about ", "run it again"]);
+        assert_eq!(cases(&ran, "tried"), tried);
+        (ran, tried) = (run_in(ran.folder, "auto-resumed.toml", &variables), tried + 1);
+    }
+    assert_clean(&ran);
+    assert!(tried > 1 && ran.report.contains("continue with the remaining"), "{}", ran.report);
+}
+
+#[test]
+fn time_limit_ends_a_run_and_gives_no_pass() {
+    let ran = search(&notes("busy"), &[("TUMULT_TIME", "1ms")]);
+    ran.assert_fails_with(&["inconclusive: ", "before the search had finished a case; allow more time"]);
+}
+
+#[test]
+fn attributes_of_a_removed_file_are_no_crash_points() {
+    let points = |options| count(&search(&notes(options), &BRIEFLY), ("crash-points", ""), &["planned"]);
+    let usual = points("");
+    assert!(points("heartbeat removed") == usual && points("heartbeat") > usual);
+}
