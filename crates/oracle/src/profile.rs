@@ -1,15 +1,21 @@
 //! [`Profile`]: what a few short references show about a system, namely its noise and the effects of each write.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::mismatch::{Mismatch, mismatches};
 use crate::noise::{Noise, View};
 use crate::observation::{Observation, Place, Source};
-use crate::{Look, Operation, Pass, References, Schedule, Value};
+use crate::{Look, Operation, Pass, Schedule, Value};
 
 /// Number of passes from which a recurring value is no coincidence.
 const SAMPLE: usize = 3;
+/// Maximum number of the stages of a flow from which the noise is learned. Each repeats all steps before it.
+const STAGES_MAX: usize = 6;
+
+/// Makes several [references](crate::References), which do not depend on each other, and returns them in their order.
+type Batch<'a> = &'a dyn Fn(&[Schedule]) -> Vec<Option<Arc<Observation>>>;
 
 /// The flow of a client.
 #[derive(Clone, Debug)]
@@ -88,66 +94,87 @@ impl Workload {
         vec![self.writes.len()]
     }
 
-    /// Returns the lengths of passes that show the data after each write, which a later one may remove.
+    /// Returns the lengths of passes that show the data after each write, which a later one may remove. A long flow gets
+    /// an even sample of them; the confirmation of a difference learns the noise of the others.
     fn stages(&self) -> Vec<usize> {
-        let later_writes = (0..self.writes.len()).filter(|step| self.writes[*step]).skip(1);
-        later_writes.chain(self.whole()).collect()
+        let later_writes: Vec<usize> = self.write_steps().skip(1).collect();
+        let stride = later_writes.len().div_ceil(STAGES_MAX - 1).max(1);
+        later_writes.into_iter().step_by(stride).chain(self.whole()).collect()
+    }
+
+    fn write_steps(&self) -> impl Iterator<Item = usize> {
+        (0..self.writes.len()).filter(|step| self.writes[*step])
     }
 }
 
+/// Returns the references that end before and after each write, by its client and by the number of its steps.
+fn prefixes(workloads: &[Workload], references: Batch<'_>) -> BTreeMap<(u32, usize), Arc<Observation>> {
+    // A read can have effects too, which belong to no write.
+    let ends = |(index, workload): (usize, &Workload)| {
+        workload.write_steps().flat_map(|step| [(index, step), (index, step + 1)]).collect::<BTreeSet<_>>()
+    };
+    let (mut wanted, mut found): (Vec<_>, _) = (workloads.iter().enumerate().flat_map(ends).collect(), BTreeMap::new());
+    // One client's pass can need the data of another. The earlier clients are the likelier writers.
+    for are_all_busy in [false, true] {
+        let prefix = |&(index, steps): &(usize, usize)| {
+            let busy = if are_all_busy { workloads } else { &workloads[..index] };
+            schedule(workloads, 1, |workload| match busy.iter().find(|other| other.client == workload.client) {
+                _ if workload.client == workloads[index].client => vec![steps],
+                other => other.map_or(vec![0], Workload::whole),
+            })
+        };
+        let runs = references(&wanted.iter().map(prefix).collect::<Vec<_>>());
+        let keys = wanted.iter().map(|&(index, steps)| (workloads[index].client, steps));
+        found.extend(keys.zip(runs).filter_map(|(key, run)| Some((key, run?))));
+        wanted.retain(|&(index, steps)| !found.contains_key(&(workloads[index].client, steps)));
+    }
+    found
+}
+
 impl Profile {
-    /// Makes five references, and about one more for each write. Each gives its background work the time for `settling`.
+    /// Makes five references, and up to two more for each write. Each gives its background work the time for `settling`.
     /// Returns `None` if a fault-free run fails, or if only some can read a server.
-    pub fn learn(workloads: &[Workload], settling: Duration, references: References<'_>) -> Option<Self> {
+    pub fn learn(workloads: &[Workload], settling: Duration, references: Batch<'_>) -> Option<Self> {
         // An unfinished pass can leave data with a fixed name, which stops the next one.
         let (lengths, usual) = [Workload::stages, Workload::whole].into_iter().find_map(|lengths| {
-            Some((lengths, references(&schedule(workloads, 1, |workload| lengths(workload).repeat(SAMPLE)))?))
+            let usual = schedule(workloads, 1, |workload| lengths(workload).repeat(SAMPLE));
+            Some((lengths, references(&[usual]).pop()??))
         })?;
-        let references = |schedule: &Schedule| references(schedule).filter(|run| run.unread == usual.unread);
+        let references = |schedules: &[Schedule]| {
+            let is_readable = |run: &Arc<Observation>| run.unread == usual.unread;
+            references(schedules).into_iter().map(|run| run.filter(is_readable)).collect::<Vec<_>>()
+        };
         let sample =
             |first: usize, count: usize| schedule(workloads, first as u64, |workload| lengths(workload).repeat(count));
-        let varied = references(&Schedule { is_varied: true, ..sample(1, SAMPLE) })?;
-        let idle = references(&schedule(workloads, 1, |_| vec![0]))?;
         // A flow may rely on its numbers beginning with 1.
         let used = workloads.iter().map(|workload| lengths(workload).len() * SAMPLE).max()?;
-        let others = references(&sample(used + 1, SAMPLE + 1));
-        let mut noise = Noise::new(&[&*usual, &*varied].into_iter().chain(others.as_deref()).collect::<Vec<_>>());
-        noise.learn([&usual, &varied]);
         // A job that runs only once, such as a backfill, misses the passes after a pause. A session may not outlast that.
         let mut paused = sample(1, SAMPLE);
         paused.passes.iter_mut().filter(|pass| pass.number > 1).for_each(|pass| pass.at += settling);
-        if let Some(paused) = references(&paused) {
+        let (varied, idle) = (Schedule { is_varied: true, ..sample(1, SAMPLE) }, schedule(workloads, 1, |_| vec![0]));
+        let [varied, others, paused, idle] =
+            references(&[varied, sample(used + 1, SAMPLE + 1), paused, idle]).try_into().ok()?;
+        let (varied, idle) = varied.zip(idle)?;
+        let mut noise = Noise::new(&[&*usual, &*varied].into_iter().chain(others.as_deref()).collect::<Vec<_>>());
+        noise.learn([&usual, &varied]);
+        if let Some(paused) = paused {
             noise.learn([&usual, &paused]);
         }
         if let Some(others) = others {
             noise.learn_serials(&idle, (&usual, SAMPLE), &others);
         }
 
-        let (mut effects, mut unreadable) = (BTreeMap::new(), BTreeSet::new());
-        for (index, Workload { client, writes, .. }) in workloads.iter().enumerate() {
-            // One client's pass can need the data of another. The earlier clients are the likelier writers.
-            let after = |steps: usize| {
-                let with = |busy: &[Workload]| {
-                    let length = |workload: &Workload| match busy.iter().find(|other| other.client == workload.client) {
-                        _ if workload.client == *client => vec![steps],
-                        other => other.map_or(vec![0], Workload::whole),
-                    };
-                    references(&schedule(workloads, 1, length))
-                };
-                with(&workloads[..index]).or_else(|| with(workloads))
-            };
-            let mut before = None;
-            for step in (0..writes.len()).filter(|step| writes[*step]) {
-                let (earlier, later) = (before.take().or_else(|| after(step)), after(step + 1));
-                let (write, mut changes) = (Operation { client: *client, step }, BTreeMap::new());
-                if let Some((earlier, later)) = earlier.zip(later.as_ref()) {
-                    changes = effects_between(&noise.view(&earlier), &noise.view(later));
+        let (prefixes, mut effects, mut unreadable) =
+            (prefixes(workloads, &references), BTreeMap::new(), BTreeSet::new());
+        for workload @ &Workload { client, .. } in workloads {
+            for step in workload.write_steps() {
+                let (write, mut changes) = (Operation { client, step }, BTreeMap::new());
+                if let Some((earlier, later)) = prefixes.get(&(client, step)).zip(prefixes.get(&(client, step + 1))) {
+                    changes = effects_between(&noise.view(earlier), &noise.view(later));
                     let more = later.unreadable.iter().filter(|(to, count)| earlier.unreadable.get(to) < Some(count));
                     unreadable.extend(more.map(|(receiver, _)| (write, *receiver)));
                 }
                 effects.insert(write, changes);
-                // A read can have effects too, which belong to no write.
-                before = later.filter(|_| writes.get(step + 1) == Some(&true));
             }
         }
         let mut profile = Self { noise, effects, unreadable, unread: usual.unread.clone() };

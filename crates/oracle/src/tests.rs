@@ -109,11 +109,15 @@ impl Shop {
         let references =
             |schedule: &Schedule| Some(Arc::new(self.run(&schedule.passes, schedule.is_varied.into(), 0, None)));
         let workload = Workload { client: CLIENT, writes: vec![true, true, false], interval: Duration::from_secs(1) };
-        let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+        let profile = learn(workload, Duration::ZERO, &references);
         assert!(profile.evidence().all(|(_, places)| !places.is_empty()));
         let run = self.run(&history.schedule(extents, false).passes, 2, gaps, defect);
         judge(&run, history, &profile, &references, Rigour::Confirm)
     }
+}
+
+fn learn(workload: Workload, settling: Duration, references: References<'_>) -> Profile {
+    Profile::learn(&[workload], settling, &|schedules| schedules.iter().map(references).collect()).unwrap()
 }
 
 fn shops() -> impl Strategy<Value = Shop> {
@@ -162,7 +166,7 @@ fn reference_that_has_seen_less_excuses_nothing() {
         Some(Arc::new(observe(&schedule.passes, has_pause || schedule.is_varied && schedule.passes.len() == 2)))
     };
     let workload = Workload { client: CLIENT, writes: vec![true, false], interval: Duration::from_secs(1) };
-    let profile = Profile::learn(&[workload], Duration::from_secs(120), &references).unwrap();
+    let profile = learn(workload, Duration::from_secs(120), &references);
     assert_eq!(profile.evidence().map(|(_, places)| places.len()).sum::<usize>(), 2);
     let (history, _) = history(&[(PAY + 1, false); 2]);
     let judged = [2, 1]
@@ -174,7 +178,7 @@ fn reference_that_has_seen_less_excuses_nothing() {
 fn judge_pair(observe: &dyn Fn(&[Pass], bool) -> Observation, is_doubtful: bool) -> [Vec<Harm>; 2] {
     let references = |schedule: &Schedule| Some(Arc::new(observe(&schedule.passes, false)));
     let workload = Workload { client: CLIENT, writes: vec![true, true, false], interval: Duration::from_secs(1) };
-    let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+    let profile = learn(workload, Duration::ZERO, &references);
     let (history, extents) = history(&[(SHOW + 1, false), (if is_doubtful { PAY } else { SHOW + 1 }, true)]);
     let passes = history.schedule(&extents, false).passes;
     [false, true]
@@ -235,7 +239,7 @@ fn judge_repetitions(store: &dyn Fn(&mut Observation, &[u64], i64)) -> [Vec<Harm
         Some(Arc::new(observe(applied.collect(), 1_000_000_000 * (1 + i64::from(schedule.is_varied)))))
     };
     let workload = Workload { client: CLIENT, writes: vec![true], interval: Duration::from_secs(1) };
-    let profile = Profile::learn(&[workload], Duration::ZERO, &references).unwrap();
+    let profile = learn(workload, Duration::ZERO, &references);
     let pass = |number| Pass { client: CLIENT, number, acknowledged: 1, ..Pass::default() };
     let history = History { passes: (1..=8).map(pass).collect(), ..History::default() };
     [2, 1, 0].map(|count| {
@@ -338,4 +342,36 @@ proptest! {
         prop_assert!(!harms(&broken).is_empty() || !broken.is_complete, "{broken:?}");
         prop_assert!(matches!(shop.window, Window::Html) || harms(&broken).contains(&Harm::Lost), "{broken:?}");
     }
+}
+
+#[test]
+fn long_flow_is_judged_at_a_stage_that_its_profile_has_left_out() {
+    const STEPS: usize = 40;
+    // Each step has a table with a random token, and empties that of the step before it.
+    let observe = |passes: &[Pass], chance: u64| {
+        let mut observation = Observation::default();
+        for pass in passes.iter().filter(|pass| pass.acknowledged > 0) {
+            let columns =
+                [format!("name=job-{}", pass.number), format!("token={:x}", (pass.number + chance) * 0x9e37_79b9)];
+            let table = "t".repeat(pass.acknowledged);
+            observation.add_row(Source::Table(0), &table, &columns, &[]);
+        }
+        observation
+    };
+    let most_passes = std::cell::Cell::new(0);
+    let references = |schedule: &Schedule| {
+        most_passes.update(|most| schedule.passes.len().max(most));
+        Some(Arc::new(observe(&schedule.passes, 1000 * u64::from(schedule.is_varied))))
+    };
+    let workload = Workload { client: CLIENT, writes: vec![true; STEPS], interval: Duration::from_secs(1) };
+    let profile = learn(workload, Duration::ZERO, &references);
+    assert!(most_passes.get() < STEPS);
+    let pass =
+        |number| Pass { client: CLIENT, number, acknowledged: if number == 3 { 2 } else { STEPS }, ..Pass::default() };
+    let history = History { passes: (1..=5).map(pass).collect(), ..History::default() };
+    let judged = [0, 3].map(|lost| {
+        let kept: Vec<Pass> = history.passes.iter().filter(|pass| pass.number != lost).cloned().collect();
+        harms(&judge(&observe(&kept, 77), &history, &profile, &references, Rigour::Confirm))
+    });
+    assert_eq!(judged, [vec![], vec![Harm::Lost]]);
 }

@@ -2,7 +2,8 @@
 //! another.
 
 use std::panic::resume_unwind;
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Condvar, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -58,6 +59,22 @@ pub(super) fn in_parallel(jobs: usize, work: &(dyn Fn() + Sync)) {
             thread.join().unwrap_or_else(|payload| resume_unwind(payload));
         }
     });
+}
+
+/// Returns the result of `work` for each item, which at most `jobs` threads share.
+pub(super) fn map_in_parallel<T: Sync, R: Send + Sync>(
+    jobs: usize,
+    items: &[T],
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    let (next, results) = (AtomicUsize::new(0), items.iter().map(|_| OnceLock::new()).collect::<Vec<_>>());
+    in_parallel(jobs.min(items.len()), &|| {
+        let claims = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        for index in claims.take_while(|index| *index < items.len()) {
+            results[index].get_or_init(|| work(&items[index]));
+        }
+    });
+    results.into_iter().filter_map(OnceLock::into_inner).collect()
 }
 
 /// The end of a run, for which another thread waits.

@@ -6,6 +6,7 @@ use super::super::observed::observation;
 use super::super::references::{References, run_plainly, varied};
 use crate::search::exhaust::plain;
 use crate::search::runner::Runner;
+use crate::search::threads::map_in_parallel;
 use tumult_base::{Time, VecMap};
 use tumult_oracle::{Observation, Profile, Question, Schedule, Workload};
 use tumult_scenario::audit::{Flow, Reading};
@@ -57,8 +58,8 @@ impl Replays {
             writes: steps.iter().map(|step| !step.is_read).collect(),
             interval: *interval,
         };
-        let references =
-            |schedule: &Schedule| Some(Arc::clone(&self.reference(runner, &config, schedule)?.observation));
+        let reference = |schedule: &Schedule| Some(Arc::clone(&self.reference(runner, &config, schedule)?.observation));
+        let references = |schedules: &[Schedule]| map_in_parallel(runner.jobs, schedules, reference);
         let settling = config.search.audit?.settling();
         let learn =
             || Profile::learn(&flows.iter().map(workload).collect::<Vec<_>>(), settling, &references).map(Arc::new);
