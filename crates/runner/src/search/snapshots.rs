@@ -1,6 +1,6 @@
 //! Decides from which snapshot a run continues, and where it takes the next one.
 //!
-//! Searches make similar runs in a row, so a run takes its snapshot where it parts from the run before it. No search needs to
+//! Searches make similar runs in a row, so a run takes its snapshot where it parts from a run before it. No search needs to
 //! know of that. A snapshot belongs to one worker, and ends with it.
 
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::found::Found;
 use super::main_loop::worker_action;
 use super::padding::Padding;
 use super::worker::SearchPosition;
-use tumult_base::{Bytes, Key, OrderBy, Seed, Time, VecSet};
+use tumult_base::{Bytes, Key, OrderBy, Seed, Time, VecMap, VecSet};
 use tumult_interpose::fork::{SLOTS, Slots};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::snapshots::{Position, Snapshot, Wanted};
@@ -87,7 +87,8 @@ pub(super) struct Snapshots {
     pub(super) is_trusted: bool,
     /// The first reason for which runs have started from zero.
     pub(super) obstacle: Option<String>,
-    previous: Option<SimConfig>,
+    /// The latest run of each part of `auto`, and the latest other one. The references of a case come before the next case.
+    previous: VecMap<Option<String>, SimConfig>,
 }
 
 impl Snapshots {
@@ -98,9 +99,13 @@ impl Snapshots {
 
     /// Returns the place at which the next run, which has these settings, should take a snapshot.
     pub(super) fn wanted_by(&mut self, config: &SimConfig) -> Option<Wanted> {
-        let previous = self.has_executables.then(|| self.previous.replace(config.clone())).flatten();
-        let divergence = || common_past(&previous?, config).filter(|past| *past != Position::END).map(Wanted::Within);
-        config.search.snapshot.map(|(wanted, _)| wanted).or_else(divergence)
+        let pasts = self.previous.values().filter_map(|previous| common_past(previous, config));
+        let divergence = || pasts.filter(|past| *past != Position::END).max().map(Wanted::Within);
+        let wanted = config.search.snapshot.map(|(wanted, _)| wanted).or_else(divergence);
+        if self.has_executables {
+            self.previous.insert(config.search.site.as_ref().map(|site| site.part.clone()), config.clone());
+        }
+        wanted
     }
 
     /// Returns the bytes for a snapshot that replaces others with `freed` bytes.
@@ -159,4 +164,26 @@ pub fn continue_from_drawn_moments(
     }
     runner.isolator.note().inspect(|note| eprintln!("note: {note}"));
     hashes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_scenario::sim::FaultSite;
+
+    #[test]
+    fn case_takes_its_snapshot_where_it_parts_from_the_case_before_its_references() {
+        let case = |second: u32| {
+            let plan = format!("f1 at {second}s kill a").parse().unwrap();
+            let mut config = SimConfig { plan: Some(plan), ..SimConfig::default() };
+            config.search.site = Some(FaultSite::default());
+            config
+        };
+        let mut snapshots = Snapshots { has_executables: true, ..Snapshots::default() };
+        let late = Position { at: Some(Time::from_nanos(2_999_999_999)), ..Position::END };
+        assert_eq!(
+            [case(3), SimConfig::default(), case(4)].map(|config| snapshots.wanted_by(&config)),
+            [None, Some(Wanted::Within(Position::STARTED)), Some(Wanted::Within(late))]
+        );
+    }
 }
