@@ -50,6 +50,7 @@ const LONGEST: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// assert!(found.report().unwrap().contains(&seed.to_string()));
 /// ```
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct Search {
     pub(super) subject: Subject,
     pub(super) cases: Cases,

@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use super::{Auto, Case};
-use crate::search::builder::Search;
 use crate::search::environment::Check;
 use crate::search::exhaust::CausedFailure;
 use crate::search::findings::Standing;
@@ -18,13 +17,11 @@ use tumult_runtime::runtime::FailureInternals as _;
 
 const NO_CASE: &str = "the time ended before the search had finished a case; allow more time";
 
-impl Search {
-    /// Returns the result of a search whose time has ended during its fault-free runs.
-    pub(super) fn end_before_cases(&self, begun: Instant) -> Found {
-        let mut found = Found { wall: begun.elapsed(), ..Found::nothing() };
-        found.ledger.miss(Obligation::Search, "", &|| NO_CASE.into());
-        found
-    }
+/// Returns the result of a search whose time has ended during its fault-free runs.
+pub(super) fn before_cases(begun: Instant) -> Found {
+    let mut found = Found { wall: begun.elapsed(), ..Found::nothing() };
+    found.ledger.miss(Obligation::Search, "", &|| NO_CASE.into());
+    found
 }
 
 impl Auto<'_> {

@@ -76,7 +76,7 @@ impl Search {
         self.state.describe("making the undisturbed run".into(), None);
         let Some((config, mut first, run_time)) = runner.isolator.until(clock.cutoff, || self.undisturbed_run(&strict))
         else {
-            return self.end_before_cases(begun);
+            return end::before_cases(begun);
         };
         // The checks that need no declaration expect nothing of a flow that does not work.
         if first.failure.is_some() || first.listing.races.test.has_no_checks && has_failing_flow(&first) {
@@ -88,7 +88,7 @@ impl Search {
         self.state.describe("planning the cases".into(), None);
         let points = Point::take_all(&mut first);
         let plan = || Schedule::new(Survey::new(self, &config, &first).cases(&strict, points), run_time);
-        let Some(schedule) = runner.isolator.until(clock.cutoff, plan) else { return self.end_before_cases(begun) };
+        let Some(schedule) = runner.isolator.until(clock.cutoff, plan) else { return end::before_cases(begun) };
         if schedule.remaining() == 0 && !self.subject.is_ordinary() && self.only_case().1.count == 1 {
             self.state.ledger().miss(Obligation::Search, "cases", &|| "the search has no cases; add a workload".into());
         }

@@ -42,7 +42,7 @@ impl Auto<'_> {
                 finding.story.push("the time ended before the rest of this story; REPLAY prints it".into());
                 let token = finding.token.clone();
                 let evidence = Some(Evidence { token: token.clone(), journal: None });
-                (finding, Box::new(Failed { token, evidence, ..Failed::unreported(0, config.seed, main.clone()) }))
+                (finding, Box::new(Failed { evidence, token, ..Failed::unreported(0, config.seed, main.clone()) }))
             });
         (finding, Some(failed))
     }
