@@ -25,7 +25,7 @@ const SEEDS_MAX: u64 = 1_000_000;
 const FACTOR: u32 = 3;
 /// The file in a test's folder that was written at its last failure, and the time for which that failure counts.
 const LAST_FAILURE: &str = "last-failure";
-const RECENT: Duration = Duration::from_secs(7 * 86_400);
+const RECENT: Duration = Duration::from_hours(7 * 24);
 
 /// The way in which the tests of a suite are started.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ use crate::error::Error;
 /// Number of hexadecimal digits at the end of a placeholder.
 const DIGITS: usize = 12;
 /// A secret is forgotten if no command has used it for this long.
-const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+const LIFETIME: Duration = Duration::from_hours(7 * 24);
 
 /// The secrets whose placeholders this command has replaced.
 static RESTORED: Mutex<Vec<String>> = Mutex::new(vec![]);

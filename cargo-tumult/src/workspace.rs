@@ -129,7 +129,7 @@ impl Workspace {
     pub(crate) fn read(json: &str) -> Result<Self, Error> {
         let unreadable = |why: &dyn std::fmt::Display| {
             Error::new(format!(
-                "read the output of `cargo metadata`: {why}; use cargo 1.71 or later, or a later cargo-tumult"
+                "read the output of `cargo metadata`: {why}; use cargo 1.100 or later, or a later cargo-tumult"
             ))
         };
         let mut metadata = MetadataCommand::parse(json).map_err(|e| unreadable(&e))?;
@@ -399,7 +399,7 @@ pub(crate) mod tests {
         assert!(message.contains("`kw` given by `[workspace.metadata.tumult] packages` in /w/Cargo.toml"), "{message}");
         let message = select(r#"{ "tumult": { "packages": "kv" } }"#, "/w/Cargo.toml", &[]).unwrap_err();
         assert!(message.contains("expected a list of names") && message.contains("found \"kv\""), "{message}");
-        assert!(Workspace::read("{}").unwrap_err().to_string().contains("use cargo 1.71 or later"));
+        assert!(Workspace::read("{}").unwrap_err().to_string().contains("use cargo 1.100 or later"));
     }
 
     #[test]

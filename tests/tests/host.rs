@@ -185,7 +185,7 @@ fn sleep_advances_both_simulated_clocks() {
     let read = || {
         let (start, wall) = (Instant::now(), SystemTime::now());
         NOW_NS.set(NOW_NS.get() + 5);
-        thread::sleep(Duration::from_secs(86_400));
+        thread::sleep(Duration::from_hours(24));
         let wall_ns = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos();
         (start.elapsed(), wall.elapsed().unwrap(), wall_ns)
     };

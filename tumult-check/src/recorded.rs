@@ -96,7 +96,7 @@ impl fmt::Display for Report {
                     write!(f, " at key `{}`", printable(key))?;
                 }
                 writeln!(f, ": {violation}\n")?;
-                writeln!(f, "{}", self.timeline.as_ref().map(Timeline::to_text).unwrap_or_default())?;
+                writeln!(f, "{}", self.timeline.as_ref().map_or_default(Timeline::to_text))?;
                 write!(f, "Weaker models: {}", violation.weaker)
             }
         }

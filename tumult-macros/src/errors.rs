@@ -39,7 +39,7 @@ impl Errors {
 
     /// Returns one `compile_error!` for each error.
     pub(crate) fn to_tokens(&self) -> TokenStream {
-        self.0.as_ref().map(syn::Error::to_compile_error).unwrap_or_default()
+        self.0.as_ref().map_or_default(syn::Error::to_compile_error)
     }
 
     /// Returns the messages, for tests.

@@ -47,5 +47,5 @@ impl IdKind {
 
 /// Returns the last segment of `path`, which is the ID of the constant that the path names.
 pub(crate) fn last(path: &Path) -> String {
-    path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default()
+    path.segments.last().map_or_default(|segment| segment.ident.to_string())
 }

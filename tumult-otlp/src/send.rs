@@ -195,6 +195,9 @@ fn reason_of(error: &ureq::Error) -> Reason {
 }
 
 fn agent(settings: &Settings) -> Result<ureq::Agent, Error> {
+    // It fails only if a provider is installed already.
+    #[expect(deprecated, reason = "the other provider takes minutes to build")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
     let mut tls = TlsConfig::builder();
     if let Some(path) = &settings.certificate {
         tls = tls.root_certs(RootCerts::new_with_certs(&certificates(path)?));

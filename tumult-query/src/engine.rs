@@ -68,8 +68,7 @@ async fn session(data_set: &DataSet) -> Result<SessionContext, DataFusionError> 
     let folder = ListingTableUrl::try_new(url, None)?;
     let listing = ListingOptions::new(Arc::new(ParquetFormat::default()))
         .with_file_extension(".parquet")
-        .with_table_partition_cols(vec![(PARTITION.to_owned(), DataType::Date32)])
-        .with_session_config_options(&session.copied_config());
+        .with_table_partition_cols(vec![(PARTITION.to_owned(), DataType::Date32)]);
     let config = ListingTableConfig::new(folder).with_listing_options(listing).with_schema(columns::schema());
     session.register_table(FILES, Arc::new(ListingTable::try_new(config)?))?;
 

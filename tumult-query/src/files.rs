@@ -22,7 +22,7 @@ pub(crate) fn replace(path: &Path, write: impl FnOnce(&mut File) -> Result<(), S
         fs::create_dir_all(folder).map_err(|e| fail(e.to_string()))?;
     }
     let n = COUNT.fetch_add(1, Ordering::Relaxed);
-    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = path.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
     let temporary = path.with_file_name(format!(".{name}.{}-{n}.{TEMPORARY}", std::process::id()));
     let mut file = File::create_new(&temporary).map_err(|e| fail(e.to_string()))?;
     let written = write(&mut file).and_then(|()| fs::rename(&temporary, path).map_err(|e| e.to_string()));

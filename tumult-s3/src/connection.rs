@@ -109,7 +109,7 @@ impl Server {
     }
 
     async fn execute(&self, head: Parts, body: Bytes) -> S3Result<Response<s3s::Body>> {
-        self.service.call(request::prepare(head, body)?).await
+        self.service.call(request::prepare(head, body)?).await.map_err(|_| internal_error())
     }
 
     /// Returns the active fault among `candidates`, after its delay if it has one.
@@ -141,7 +141,7 @@ fn error_in_body() -> S3Error {
 
 /// Converts the result of an operation to a response with a known length and a date.
 async fn buffer(method: &Method, result: S3Result<Response<s3s::Body>>) -> Response<Bytes> {
-    let response = result.or_else(S3Error::to_hyper_response).expect("an error can be written as XML");
+    let response = result.or_else(S3Error::to_http_response).expect("an error can be written as XML");
     let (mut head, body) = response.into_parts();
     head.headers.insert(DATE, http_date(now()));
     if head.status == StatusCode::OK && head.headers.contains_key(CONTENT_RANGE) {

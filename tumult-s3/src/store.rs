@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use hyper::header::{HeaderMap, HeaderValue};
+use s3s::dto::ETag;
 use s3s::{S3Result, s3_error};
 
 use crate::checksum::{Algorithm, Checksum, md5};
@@ -105,7 +106,7 @@ impl Object {
 pub(crate) struct Content {
     pub(crate) data: Bytes,
     /// The entity tag, with its quotes.
-    pub(crate) etag: String,
+    pub(crate) etag: ETag,
     /// The digest in the entity tag.
     pub(crate) md5: [u8; 16],
     pub(crate) checksum: Option<Checksum>,
@@ -115,14 +116,14 @@ pub(crate) struct Content {
 impl Content {
     pub(crate) fn new(data: Bytes, checksum: Option<Checksum>) -> Self {
         let md5 = md5(&data);
-        Self { data, etag: format!("\"{:032x}\"", u128::from_be_bytes(md5)), md5, checksum, modified: now() }
+        Self { data, etag: ETag::Strong(format!("{:032x}", u128::from_be_bytes(md5))), md5, checksum, modified: now() }
     }
 
     /// Concatenates the parts of an upload. The result has no checksum.
     pub(crate) fn joined(parts: &[&Self]) -> Self {
         let data = parts.iter().map(|part| &*part.data).collect::<Vec<_>>().concat().into();
         let md5 = md5(&parts.iter().flat_map(|part| part.md5).collect::<Vec<_>>());
-        let etag = format!("\"{:032x}-{}\"", u128::from_be_bytes(md5), parts.len());
+        let etag = ETag::Strong(format!("{:032x}-{}", u128::from_be_bytes(md5), parts.len()));
         Self { data, etag, md5, checksum: None, modified: now() }
     }
 
@@ -132,7 +133,7 @@ impl Content {
 
     /// Returns whether `etag`, with or without quotes, is the entity tag.
     pub(crate) fn has_etag(&self, etag: &str) -> bool {
-        etag.trim().trim_matches('"') == self.etag.trim_matches('"')
+        etag.trim().trim_matches('"') == self.etag.value()
     }
 }
 

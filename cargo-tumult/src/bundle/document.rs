@@ -74,7 +74,7 @@ impl Document {
         // Both formats read the strings of JSON.
         let (id, symptom) = (mode.id, json!(mode.symptom));
         let pair = |key: &str, value: &str| format!("{key}{} {}", if self.is_toon { ":" } else { " =" }, json!(value));
-        let search = mode.search.map(|search| format!("\n{}", pair("search", search))).unwrap_or_default();
+        let search = mode.search.map_or_default(|search| format!("\n{}", pair("search", search)));
         let added = if self.is_toon {
             format!("{search}\nfailure_mode:\n  id: {id}\n  open: true\n  symptom: {symptom}")
         } else {

@@ -51,7 +51,7 @@ pub(super) fn read(file: &Path, bytes_max: u64) -> Result<String, String> {
     let bytes = bytes.map_err(|error| error.to_string())?;
     // PowerShell redirects output as UTF-16.
     let utf16 = |word: fn([u8; 2]) -> u16| {
-        let words: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| word([pair[0], pair[1]])).collect();
+        let words: Vec<u16> = bytes[2..].as_chunks::<2>().0.iter().map(|pair| word([pair[0], pair[1]])).collect();
         String::from_utf16(&words).ok()
     };
     let text = match &bytes[..] {

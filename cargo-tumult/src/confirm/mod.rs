@@ -81,7 +81,7 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<(
     let mut tests: Vec<String> = modes.iter().map(|(id, _)| format!("{}::prevent", id.to_lowercase())).collect();
     tests.retain(|test| filters.iter().any(|filter| test.contains(filter)));
     if tests.is_empty() {
-        let filter = args.filter.as_deref().map(|it| format!(" that matches `{it}`")).unwrap_or_default();
+        let filter = args.filter.as_deref().map_or_default(|it| format!(" that matches `{it}`"));
         return Err(Error::new(format!(
             "confirm: there is no failure mode{filter}; `cargo tumult run` lists them all"
         )));

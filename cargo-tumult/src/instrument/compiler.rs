@@ -17,7 +17,7 @@ pub(super) fn check_flags() -> Result<(), Error> {
     let refused = |why: &str| {
         Error::new(format!(
             "use `{OPTION}`: this compiler {why}\nthe options of LLVM's `sancov-module` pass are not stable; use a \
-             toolchain that has them, for example `cargo +1.95.0 tumult …`, or remove `{OPTION}`"
+             toolchain that has them, for example `cargo +1.100.1 tumult …`, or remove `{OPTION}`"
         ))
     };
     // rustc writes a temporary file with the name of the crate, and other commands may run in the same folder.

@@ -201,7 +201,7 @@ fn conclude(
     match search.message_format {
         Format::Json => messages::print(records, &Record::replay, &BTreeSet::new(), !has_failed && error.is_none())?,
         Format::Human => {
-            print_results(records, unit, not_run, begun, Some(varied).filter(|_| !has_failed && error.is_none()))?;
+            print_results(records, unit, not_run, begun, (!has_failed && error.is_none()).then_some(varied))?;
         }
     }
     error.map_or(Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }), Err)

@@ -21,7 +21,7 @@ const FORMAT: u32 = 1;
 /// The file with the entries of a layer. Its regular files are in numbered directories.
 const ENTRIES: &str = "entries";
 /// The time without use after which the next unpacking removes a layer.
-const KEPT_FOR: Duration = Duration::from_secs(14 * 86_400);
+const KEPT_FOR: Duration = Duration::from_hours(14 * 24);
 
 /// The absolute path of the cache, without links.
 pub(crate) struct Cache(PathBuf);
@@ -121,7 +121,7 @@ fn load<T: DeserializeOwned>(path: &Path) -> Option<T> {
 }
 
 fn store(path: &Path, value: &impl Serialize) -> io::Result<()> {
-    let mut bytes = postcard::to_allocvec(value).map_err(io::Error::other)?;
+    let mut bytes = postcard::to_vec(value).map_err(io::Error::other)?;
     bytes.extend(checksum(&bytes));
     fs::write(path, bytes)
 }

@@ -13,7 +13,10 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::sync::OnceLock;
 
-use object::elf::{self, Dyn64, FileHeader64, ProgramHeader64, SectionHeader64, Sym64};
+use object::elf::{
+    self, Dyn64, DynamicTag, FileHeader64, ProgramHeader64, ProgramType, SectionFlags, SectionHeader64, SectionType,
+    Sym64,
+};
 use object::{LittleEndian as LE, Pod, pod};
 
 /// The length that suffices for most texts, and the maximum.
@@ -63,7 +66,7 @@ pub struct ElfFile<C = File> {
 /// A part of the file that the loader knows. Its memory beyond `file_len` is zero.
 #[derive(Clone, Copy, Debug)]
 pub struct Segment {
-    kind: u32,
+    kind: ProgramType,
     /// Its place in memory. In a position-independent file, all addresses count from the one at which it is loaded.
     pub address: usize,
     /// Its length in memory.
@@ -85,9 +88,9 @@ pub struct Section {
     /// The index of the section with the names of its symbols.
     link: usize,
     /// Its type, such as `SHT_PROGBITS`.
-    pub kind: u32,
+    pub kind: SectionType,
     /// Its flags, such as `SHF_EXECINSTR`.
-    pub flags: u32,
+    pub flags: SectionFlags,
     /// Its place in memory.
     pub addresses: Range<usize>,
     /// Its place in the file.
@@ -96,7 +99,7 @@ pub struct Section {
 
 /// The entries of the dynamic section: their tags and their values.
 #[derive(Debug)]
-pub struct Dynamic(Vec<(u64, usize)>);
+pub struct Dynamic(Vec<(DynamicTag, usize)>);
 
 /// A table of symbols, with their names.
 #[derive(Debug, Default)]
@@ -122,7 +125,7 @@ impl<C: Contents> ElfFile<C> {
     }
 
     /// Returns the segments of a type, such as `PT_LOAD`.
-    pub fn segments(&self, kind: u32) -> impl Iterator<Item = &Segment> + Clone {
+    pub fn segments(&self, kind: ProgramType) -> impl Iterator<Item = &Segment> + Clone {
         self.segments.iter().filter(move |segment| segment.kind == kind)
     }
 
@@ -156,7 +159,7 @@ impl<C: Contents> ElfFile<C> {
     }
 
     /// Reads the symbols of the section with the type `SHT_SYMTAB` or `SHT_DYNSYM`. There are none without that section.
-    pub fn symbols(&self, kind: u32) -> io::Result<Symbols<'_>> {
+    pub fn symbols(&self, kind: SectionType) -> io::Result<Symbols<'_>> {
         let Some(section) = self.sections().iter().find(|it| it.kind == kind) else { return Ok(Symbols::default()) };
         let names = self.read(self.sections().get(section.link).ok_or(ErrorKind::InvalidData)?.offsets.clone())?;
         if names.last().is_some_and(|last| *last != 0) {
@@ -169,11 +172,11 @@ impl<C: Contents> ElfFile<C> {
     pub fn dynamic(&self) -> io::Result<Dynamic> {
         let bytes = self.read(self.segments(elf::PT_DYNAMIC).next().map_or(0..0, Segment::offsets))?;
         let entries = table::<Dyn64<LE>>(&bytes).iter().map(|it| (it.d_tag.get(LE), it.d_val.get(LE) as usize));
-        Ok(Dynamic(entries.take_while(|(tag, _)| *tag != u64::from(elf::DT_NULL)).collect()))
+        Ok(Dynamic(entries.take_while(|(tag, _)| *tag != elf::DT_NULL).collect()))
     }
 
     /// Reads the texts of the dynamic entries with a tag, such as `DT_NEEDED`.
-    pub fn dynamic_texts(&self, dynamic: &Dynamic, tag: u32) -> io::Result<Vec<String>> {
+    pub fn dynamic_texts(&self, dynamic: &Dynamic, tag: DynamicTag) -> io::Result<Vec<String>> {
         let text = |offset: usize| {
             let place = dynamic.value(elf::DT_STRTAB).and_then(|texts| self.offsets_from(texts.checked_add(offset)?));
             Ok(String::from_utf8_lossy(&self.text(place.ok_or(ErrorKind::InvalidData)?.start)?).into_owned())
@@ -195,7 +198,7 @@ impl<C: Contents> ElfFile<C> {
         let len = usize::from(self.header.e_shnum.get(LE)) * size_of::<SectionHeader64<LE>>();
         let headers = self.read(span(self.header.e_shoff.get(LE) as usize, len))?;
         let headers = table::<SectionHeader64<LE>>(&headers);
-        let names = headers.get(usize::from(self.header.e_shstrndx.get(LE))).map_or(0..0, Section::offsets_of);
+        let names = headers.get(usize::from(self.header.e_shstrndx.get(LE).0)).map_or(0..0, Section::offsets_of);
         let names = self.read(names).unwrap_or_default();
         Ok(headers.iter().map(|header| Section::of(header, &names)).collect())
     }
@@ -218,7 +221,11 @@ impl Segment {
             len: header.p_memsz.get(LE) as usize,
             offset: header.p_offset.get(LE) as usize,
             file_len: header.p_filesz.get(LE) as usize,
-            protection: bits.iter().filter(|(flag, _)| header.p_flags.get(LE) & flag != 0).map(|(_, bit)| bit).sum(),
+            protection: bits
+                .iter()
+                .filter(|(flag, _)| header.p_flags.get(LE).contains(*flag))
+                .map(|(_, bit)| bit)
+                .sum(),
             alignment: header.p_align.get(LE) as usize,
         }
     }
@@ -240,7 +247,7 @@ impl Section {
             name: text_at(names, header.sh_name.get(LE)).unwrap_or_default().to_vec(),
             link: header.sh_link.get(LE) as usize,
             kind: header.sh_type.get(LE),
-            flags: header.sh_flags.get(LE) as u32,
+            flags: header.sh_flags.get(LE),
             addresses: span(header.sh_addr.get(LE) as usize, header.sh_size.get(LE) as usize),
             offsets: Self::offsets_of(header),
         }
@@ -254,17 +261,17 @@ impl Section {
 
 impl Dynamic {
     /// Returns the value of the first entry with a tag.
-    pub fn value(&self, tag: u32) -> Option<usize> {
+    pub fn value(&self, tag: DynamicTag) -> Option<usize> {
         self.values(tag).next()
     }
 
     /// Returns the addresses of a table, from the tags of its address and its size. They are empty if it is absent.
-    pub fn table(&self, address_tag: u32, size_tag: u32) -> Range<usize> {
+    pub fn table(&self, address_tag: DynamicTag, size_tag: DynamicTag) -> Range<usize> {
         self.value(address_tag).zip(self.value(size_tag)).map_or(0..0, |(address, size)| span(address, size))
     }
 
-    fn values(&self, tag: u32) -> impl Iterator<Item = usize> {
-        self.0.iter().filter(move |entry| entry.0 == u64::from(tag)).map(|entry| entry.1)
+    fn values(&self, tag: DynamicTag) -> impl Iterator<Item = usize> {
+        self.0.iter().filter(move |entry| entry.0 == tag).map(|entry| entry.1)
     }
 }
 

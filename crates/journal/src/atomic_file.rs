@@ -35,7 +35,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), Error> {
 pub(super) fn temporary_beside(path: &Path) -> PathBuf {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let n = COUNT.fetch_add(1, Ordering::Relaxed);
-    let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = path.file_name().map_or_default(|n| n.to_string_lossy().into_owned());
     path.with_file_name(format!(".{name}.{}-{n}.tmp", std::process::id()))
 }
 

@@ -283,6 +283,6 @@ mod tests {
     fn unknown_values_have_no_attribute() {
         let names: Vec<_> = Journal::begin("t", Seed(1), 0).attributes().iter().map(|a| a.name).collect();
         assert_eq!(names, ["resilience.verify.checks", "resilience.verify.invariants", "resilience.verify.violations"]);
-        assert!(RunRecord { trend_direction: None, ..run() }.attributes().len() == 1);
+        assert_eq!(RunRecord { trend_direction: None, ..run() }.attributes().len(), 1);
     }
 }

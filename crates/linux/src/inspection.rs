@@ -243,7 +243,7 @@ pub(crate) fn write_core(process: &Process, to: &Path) -> Option<io::Result<Stri
 pub(crate) fn tasks_of(thread: &Thread) -> Vec<ThreadRow> {
     let inspector = thread.inspector.borrow();
     let inspector = inspector.as_ref().filter(|_| thread.number == 0 && runtime::current().finds_lines());
-    tumult_interpose::outside(|| inspector.map(|inspector| inspector.tasks()).unwrap_or_default())
+    tumult_interpose::outside(|| inspector.map_or_default(|inspector| inspector.tasks()))
 }
 
 fn named_stack(thread: &Thread) -> Option<(String, Box<dyn ForeignStack>)> {
@@ -269,5 +269,5 @@ fn name_of(process: &Process) -> String {
 
 /// Returns the name of the calling thread and of its process.
 pub fn full_name() -> String {
-    me().map(|me| format!("{} of {}", name_in_reports(me), name_of(&me.process))).unwrap_or_default()
+    me().map_or_default(|me| format!("{} of {}", name_in_reports(me), name_of(&me.process)))
 }

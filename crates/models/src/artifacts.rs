@@ -48,7 +48,9 @@ mod tests {
         drop(reader);
         assert_eq!(print_to(&mut closed, "results"), Ok(()));
         // A buffer without space, as a full disk.
-        assert!(print_to(&mut &mut [0_u8; 3][..], "results").unwrap_err().starts_with("failed to write to standard"));
+        assert!(
+            print_to(&mut [0_u8; 3].as_mut_slice(), "results").unwrap_err().starts_with("failed to write to standard")
+        );
         let mut all = vec![];
         assert_eq!((print_to(&mut all, "results"), &*all), (Ok(()), &b"results"[..]));
     }

@@ -59,7 +59,7 @@ pub fn judge(
         let Candidate { extents, view, .. } = &nearest.candidate;
         let totals = LazyCell::new(|| {
             let half = references(&history.schedule(extents, false).first_half());
-            half.map(|half| effects_between(&noise.view(&half), view)).unwrap_or_default()
+            half.map_or_default(|half| effects_between(&noise.view(&half), view))
         });
         let case = Case { run: &run, history, profile, nearest: &nearest, totals: &|place| totals.get(place) };
         Some((case.judgement(), extents.clone()))
@@ -74,7 +74,7 @@ pub fn judge(
     };
     let mut noise = profile.noise.clone();
     noise.learn([&usual, &varied]);
-    with(&noise).map(|(judgement, _)| judgement).unwrap_or_default()
+    with(&noise).map_or_default(|(judgement, _)| judgement)
 }
 
 struct Case<'a> {

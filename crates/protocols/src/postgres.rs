@@ -74,7 +74,7 @@ fn first_message(bytes: &[u8]) -> Option<Message> {
     let (len, code) = (number(bytes, 0, 4).filter(|len| *len <= START_LEN_MAX)?, number(bytes, 4, 4)?);
     let parameters: Vec<&[u8]> = bytes.get(8..len)?.split(|byte| *byte == 0).collect();
     let value = |name: &str| {
-        let pair = parameters.chunks_exact(2).find(|pair| pair[0] == name.as_bytes())?;
+        let pair = parameters.as_chunks::<2>().0.iter().find(|pair| pair[0] == name.as_bytes())?;
         Some(format!(" {name}={}", text(pair[1])))
     };
     let first = match code {

@@ -273,6 +273,6 @@ fn power_cycle_loses_exactly_the_chosen_parts() {
         disk::write("/file", [7; SIZE]).await.unwrap();
         std::future::pending().await
     });
-    sim.fault(Fault::power_cycle(app, [2..=2]).at(SECOND));
+    sim.fault(Fault::power_cycle(app, Some(2..=2)).at(SECOND));
     assert_eq!(sim.run().output(app), Some(&[7_u8, 0, 7]));
 }

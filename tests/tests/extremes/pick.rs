@@ -36,9 +36,8 @@ impl Pick {
         }
     }
 
-    // With `&[T]`, Rust 1.90 rejects a list of functions: it takes the type of the first one for `T`.
-    pub(crate) fn of<T: Copy + Debug>(&self, values: &impl AsRef<[T]>) -> T {
-        let value = *self.stream.borrow_mut().choose(values.as_ref()).unwrap();
+    pub(crate) fn of<T: Copy + Debug>(&self, values: &[T]) -> T {
+        let value = *self.stream.borrow_mut().choose(values).unwrap();
         write!(self.calls.borrow_mut(), " {value:?}").unwrap();
         value
     }

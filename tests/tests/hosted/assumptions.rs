@@ -21,7 +21,7 @@ const DEADLOCK: &str = "assumptions::planted_deadlock";
 fn hand_over_lock(sim: &mut Sim, releases: bool) {
     let main = move || {
         let lock = Arc::new(Mutex::new(()));
-        let _guard = Some(lock.lock()).filter(|_| !releases);
+        let _guard = lock.lock().ok().filter(|_| !releases);
         let other = Arc::clone(&lock);
         thread::park_timeout(Duration::from_millis(1));
         thread::spawn(move || drop(other.lock())).join().unwrap();

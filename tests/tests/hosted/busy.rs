@@ -228,6 +228,7 @@ fn spinning_threads_take_turns_without_delay() {
         let (turn, begun) = (AtomicU64::new(0), Instant::now());
         let play = |first: u64| {
             for mine in (first..200).step_by(2) {
+                #[expect(clippy::missing_spin_loop, reason = "the loop gives no hint")]
                 while turn.load(Ordering::Acquire) != mine {}
                 turn.store(mine + 1, Ordering::Release);
             }

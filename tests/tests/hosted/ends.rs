@@ -72,7 +72,10 @@ fn exit_or_abort_of_a_server_process_does_not_fail_the_run() {
         "server",
         program(move || {
             *counted.borrow_mut() += 1;
-            if *counted.borrow() == 1 { std::process::exit(3) } else { std::process::abort() }
+            if *counted.borrow() == 1 {
+                std::process::exit(3)
+            }
+            std::process::abort()
         }),
     );
     sim.client("main", program(|| thread::sleep(Duration::from_secs(1))));

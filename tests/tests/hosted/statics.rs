@@ -86,7 +86,7 @@ fn restarted_process_finds_its_statics_as_at_program_start() {
             thread::spawn(|| thread::sleep(Duration::from_secs(100))).join().unwrap();
         }),
     );
-    sim.client("clock", program(|| thread::sleep(Duration::from_secs(1_500))));
+    sim.client("clock", program(|| thread::sleep(Duration::from_mins(25))));
     for second in 1..1_200 {
         sim.fault(Fault::restart(node).at(Duration::from_secs(second)));
     }

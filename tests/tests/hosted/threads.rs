@@ -29,10 +29,10 @@ fn sleep_takes_only_virtual_time() {
     let real = Instant::now();
     let slept = alone(1, || {
         let begun = Instant::now();
-        thread::sleep(Duration::from_secs(86_400));
+        thread::sleep(Duration::from_hours(24));
         begun.elapsed()
     });
-    assert!(slept.0 >= Duration::from_secs(86_400) && slept.0 < Duration::from_secs(86_401), "{:?}", slept.0);
+    assert!(slept.0 >= Duration::from_hours(24) && slept.0 < Duration::from_secs(86_401), "{:?}", slept.0);
     assert!(real.elapsed() < Duration::from_secs(60));
 }
 

@@ -119,7 +119,8 @@ pub(crate) fn inherited(tree: &Tree) -> Vec<String> {
                 found.push(format!("the package {name}: write `{key}.workspace = true`"));
             }
         }
-        if !from_workspace(table.get("lints")) {
+        // This package has no code, and would be warned that it does not use its dependencies.
+        if name != "tumult-features" && !from_workspace(table.get("lints")) {
             found.push(format!("the package {name}: write `[lints] workspace = true`"));
         }
     }

@@ -27,7 +27,7 @@ pub(crate) fn history(text: &str) -> RecordedHistory {
         }
         let pending = operations.iter_mut().rfind(|operation| operation.client == client);
         let pending = pending.expect("a completion has an invocation");
-        pending.completed = Some(time).filter(|_| mark != "?");
+        pending.completed = (mark != "?").then_some(time);
         match mark {
             "!" => pending.outcome = Outcome::Failed,
             "?" => pending.outcome = Outcome::Unknown,

@@ -68,7 +68,7 @@ fn has_snapshots<M: Run + PartialEq>(
     };
     left.iter().all(|at| operations[*at].outcome == Outcome::Unknown)
         || left.iter().any(|&next| {
-            let state = |len: usize| order[..len].last().map(|(_, state)| state.clone()).unwrap_or_default();
+            let state = |len: usize| order[..len].last().map_or_default(|(_, state)| state.clone());
             let conflicts = |other: usize| written(other).any(|(key, _)| written(next).any(|(own, _)| own == key));
             let is_snapshot = |len: usize| {
                 order[len..].iter().all(|(other, _)| !conflicts(*other) && !must_see(*other, next))

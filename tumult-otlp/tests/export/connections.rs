@@ -25,6 +25,7 @@ fn identity(folder: &Path, name: &str) -> (CertifiedKey<KeyPair>, [String; 2]) {
 }
 
 /// Returns a TLS server that accepts only this client.
+#[expect(deprecated, reason = "the features select `ring`")]
 fn acceptor(server: &CertifiedKey<KeyPair>, client: &CertifiedKey<KeyPair>) -> TlsAcceptor {
     let mut clients = RootCertStore::empty();
     clients.add(client.cert.der().clone()).unwrap();

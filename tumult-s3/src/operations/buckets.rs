@@ -16,7 +16,7 @@ pub(super) fn create_bucket(store: &mut Store, request: &S3Request<CreateBucketI
         return Err(s3_error!(BucketAlreadyOwnedByYou, "The bucket `{name}` exists already, and you own it."));
     }
     store.buckets.insert(name.clone(), Bucket::new());
-    Ok(S3Response::new(CreateBucketOutput { location: Some(format!("/{name}")) }))
+    Ok(S3Response::new(CreateBucketOutput { location: Some(format!("/{name}")), ..Default::default() }))
 }
 
 pub(super) fn delete_bucket(store: &mut Store, request: &S3Request<DeleteBucketInput>) -> Answer<DeleteBucketOutput> {

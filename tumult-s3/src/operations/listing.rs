@@ -134,8 +134,7 @@ pub(super) fn list_multipart_uploads(
 pub(super) fn list_parts(store: &mut Store, request: &S3Request<ListPartsInput>) -> Answer<ListPartsOutput> {
     let input = &request.input;
     let limit = page_limit(store, input.max_parts)?;
-    let marker = input.part_number_marker.as_deref().unwrap_or("0");
-    let after: i32 = marker.parse().map_err(|_| s3_error!(InvalidArgument, "The marker `{marker}` is no number."))?;
+    let after = input.part_number_marker.unwrap_or(0);
     let upload = find_upload(store, &input.bucket, &input.key, &input.upload_id)?;
     let mut rest = upload.parts.range((Bound::Excluded(after), Bound::Unbounded));
     let listed = rest.by_ref().take(limit).map(|(number, part)| {
@@ -154,10 +153,10 @@ pub(super) fn list_parts(store: &mut Store, request: &S3Request<ListPartsInput>)
         bucket: Some(input.bucket.clone()),
         key: Some(input.key.clone()),
         upload_id: Some(input.upload_id.clone()),
-        part_number_marker: Some(after.to_string()),
+        part_number_marker: Some(after),
         max_parts: Some(input.max_parts.unwrap_or(PAGE_SIZE_MAX as i32)),
         is_truncated: Some(next.is_some()),
-        next_part_number_marker: next.map(|number| number.to_string()),
+        next_part_number_marker: next,
         parts: Some(parts),
         ..Default::default()
     }))
@@ -174,7 +173,7 @@ pub(super) fn list_buckets(store: &mut Store, request: &S3Request<ListBucketsInp
     let listed = page.items.iter().map(|(name, bucket)| dto::Bucket {
         name: Some((*name).to_owned()),
         creation_date: Some(bucket.created.into()),
-        bucket_region: None,
+        ..Default::default()
     });
     Ok(S3Response::new(ListBucketsOutput {
         buckets: Some(listed.collect()),

@@ -8,10 +8,13 @@ mod reads;
 mod uploads;
 mod writes;
 
+use std::sync::Arc;
+
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::http::Extensions;
-use hyper::{Method, StatusCode, Uri};
+use hyper::{Method, Uri};
 use percent_encoding::percent_decode_str;
+use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::dto;
 use s3s::path::{S3Path, parse_path_style};
 use s3s::route::S3Route;
@@ -27,6 +30,10 @@ type Answer<T> = S3Result<S3Response<T>>;
 pub(crate) fn service(store: SharedStore) -> S3Service {
     let mut builder = S3ServiceBuilder::new(store.clone());
     builder.set_route(CompletionRoute(store));
+    let mut config = S3Config::default();
+    // A list of 10,000 parts can exceed the default limit.
+    config.custom_route_max_body_size = Some(config.xml_max_body_size as u64);
+    builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
     builder.build()
 }
 
@@ -64,7 +71,7 @@ operations! {
     writes::put_object(PutObjectInput) -> PutObjectOutput;
 }
 
-/// The route of `CompleteMultipartUpload`. That of `s3s` 0.11 needs a tokio runtime, and gives errors the status 200.
+/// The route of `CompleteMultipartUpload`. That of `s3s` needs a tokio runtime, and gives errors the status 200.
 struct CompletionRoute(SharedStore);
 
 #[async_trait::async_trait]
@@ -77,7 +84,7 @@ impl S3Route for CompletionRoute {
         Ok(())
     }
 
-    async fn call(&self, request: S3Request<Body>) -> Answer<(StatusCode, Body)> {
+    async fn call(&self, request: S3Request<Body>) -> Answer<Body> {
         let path = percent_decode_str(request.uri.path()).decode_utf8_lossy();
         let Ok(S3Path::Object { bucket, key }) = parse_path_style(&path) else {
             return Err(s3_error!(InvalidRequest, "A key must be specified."));
@@ -97,6 +104,6 @@ impl S3Route for CompletionRoute {
         let mut serializer = Serializer::new(&mut xml);
         serializer.decl().and_then(|()| output.serialize(&mut serializer)).map_err(S3Error::internal_error)?;
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static("application/xml"))]);
-        Ok(S3Response::with_headers((StatusCode::OK, xml.into()), headers))
+        Ok(S3Response::with_headers(xml.into(), headers))
     }
 }

@@ -39,9 +39,10 @@ fn read<T>(
     range: Option<Range>,
     part_number: Option<i32>,
 ) -> S3Result<(Bytes, HeaderMap)> {
-    let text = |text: &str| HeaderValue::try_from(text).expect("entity tags and ranges are ASCII");
+    let text = |text: &str| HeaderValue::try_from(text).expect("ranges are ASCII");
     let content = &object.content;
-    let mut headers = HeaderMap::from_iter([(ETAG, text(&content.etag)), (LAST_MODIFIED, http_date(content.modified))]);
+    let etag = content.etag.to_http_header().map_err(S3Error::internal_error)?;
+    let mut headers = HeaderMap::from_iter([(ETAG, etag), (LAST_MODIFIED, http_date(content.modified))]);
     if check_read(&request.headers, "", content)? == Freshness::NotModified {
         let mut not_modified = S3Error::new(S3ErrorCode::NotModified);
         not_modified.set_status_code(StatusCode::NOT_MODIFIED);

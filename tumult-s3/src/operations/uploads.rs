@@ -211,7 +211,7 @@ fn find_part(upload: &Upload, mut listed: CompletedPart) -> S3Result<&Content> {
         return Err(s3_error!(MalformedXML, "Each part needs a PartNumber and an ETag."));
     };
     let invalid = || s3_error!(InvalidPart, "Part {number} was not uploaded, or has another entity tag or checksum.");
-    let part = upload.parts.get(&number).filter(|part| part.has_etag(&etag)).ok_or_else(invalid)?;
+    let part = upload.parts.get(&number).filter(|part| part.has_etag(etag.value())).ok_or_else(invalid)?;
     let Some(checksum) = &part.checksum else { return Ok(part) };
     match (checksum_field!(listed, checksum.algorithm), upload.checksum) {
         (Some(value), _) if *value != checksum.value => Err(invalid()),

@@ -3,7 +3,7 @@
 use hyper::header::HeaderMap;
 use s3s::dto::{
     CopyObjectInput, CopyObjectOutput, CopyObjectResult, DeleteObjectInput, DeleteObjectOutput, DeleteObjectsInput,
-    DeleteObjectsOutput, DeletedObject, Error, MetadataDirective, PutObjectInput, PutObjectOutput,
+    DeleteObjectsOutput, DeletedObject, ETag, Error, MetadataDirective, PutObjectInput, PutObjectOutput,
 };
 use s3s::{S3Request, S3Response, S3Result, s3_error};
 
@@ -11,7 +11,7 @@ use super::Answer;
 use super::reads::copy_source;
 use crate::checksum::{Algorithm, with_checksum};
 use crate::conditions::{check_match, check_write};
-use crate::request::{Payload, no_versions};
+use crate::request::{Payload, header, no_versions};
 use crate::store::{Content, Object, Objects, Store};
 
 /// Maximum number of keys in one `DeleteObjects`.
@@ -78,7 +78,7 @@ pub(super) fn write(objects: &mut Objects, key: &str, headers: &HeaderMap, objec
 
 pub(super) fn delete_object(store: &mut Store, request: &S3Request<DeleteObjectInput>) -> Answer<DeleteObjectOutput> {
     let input = &request.input;
-    delete(&mut store.bucket_mut(&input.bucket)?.objects, &input.key, input.if_match.as_deref())?;
+    delete(&mut store.bucket_mut(&input.bucket)?.objects, &input.key, header(&request.headers, "if-match"))?;
     Ok(S3Response::new(DeleteObjectOutput::default()))
 }
 
@@ -100,7 +100,7 @@ pub(super) fn delete_objects(
     let (mut deleted, mut errors) = (vec![], vec![]);
     for target in targets {
         let key = Some(target.key.clone());
-        match delete(objects, &target.key, target.e_tag.as_deref()) {
+        match delete(objects, &target.key, target.e_tag.as_ref().map(ETag::value)) {
             Ok(()) if is_quiet => {}
             Ok(()) => deleted.push(DeletedObject { key, ..Default::default() }),
             Err(error) => {

@@ -114,7 +114,7 @@ fn columns(row: &DataRowBody) -> io::Result<Vec<String>> {
 fn error_of(response: &ErrorResponseBody) -> io::Result<Error> {
     let field = |kind| {
         let field = response.fields().find(|field| Ok(field.type_() == kind))?;
-        io::Result::Ok(field.map(|field| String::from_utf8_lossy(field.value_bytes()).into_owned()).unwrap_or_default())
+        io::Result::Ok(field.map_or_default(|field| String::from_utf8_lossy(field.value_bytes()).into_owned()))
     };
     let (code, message) = (field(b'C')?, field(b'M')?);
     Ok(if CONFLICTS.contains(&code.as_str()) { Error::Aborted(message) } else { Error::Unknown(message) })

@@ -39,7 +39,7 @@ impl Login {
 
     /// Returns the URL for a client on the machine of the server.
     pub(super) fn local_url(&self) -> String {
-        let password = self.password.as_ref().map(|it| format!(":{}", url_part(it))).unwrap_or_default();
+        let password = self.password.as_ref().map_or_default(|it| format!(":{}", url_part(it)));
         format!("postgresql://{}{password}@localhost:5432/{}", url_part(&self.user), url_part(&self.database))
     }
 

@@ -261,7 +261,7 @@ impl<'a, S: Script> Session<'a, S> {
     }
 
     fn give_up(&self, what: &str, fix: &str) -> Failure {
-        let error = self.last_error.as_ref().map(|error| format!(" (last error: {error})")).unwrap_or_default();
+        let error = self.last_error.as_ref().map_or_default(|error| format!(" (last error: {error})"));
         Failure(format!("workload `{}`: {what}{error}; {fix}", self.driver.workload.name))
     }
 }

@@ -188,11 +188,11 @@ pub(crate) fn sleeps(seed: u64, sleepers: u64, count: u64) -> Report {
 /// A hundred devices wake every half hour for thirty days.
 pub(crate) fn idle(seed: u64) -> Report {
     let mut sim = Sim::new(seed);
-    sim.time_limit(Duration::from_secs(40 * 86_400));
+    sim.time_limit(Duration::from_hours(40 * 24));
     for device in 0..DEVICES {
         sim.client(&format!("device{device}"), || async {
             for _ in 0..BEATS {
-                sleep(Duration::from_secs(1800)).await;
+                sleep(Duration::from_mins(30)).await;
             }
         });
     }

@@ -7,7 +7,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use object::elf::{self, FileHeader64, Ident, ProgramHeader64};
+use object::elf::{self, FileHeader64, Ident, NoteType, ProgramFlags, ProgramHeader64, ProgramType};
 use object::{LittleEndian as LE, U16, U32, U64, pod};
 
 use crate::image::Image;
@@ -29,11 +29,11 @@ pub(crate) fn write(image: &Image, threads: &[(c_int, Vec<u8>)], to: &Path) -> i
     let notes_at = size_of::<FileHeader64<LE>>() + usize::from(count) * size_of::<ProgramHeader64<LE>>();
 
     let file = File::create(to)?;
-    let mut headers = vec![segment(elf::PT_NOTE, 0, notes_at, 0, notes.len())];
+    let mut headers = vec![segment(elf::PT_NOTE, ProgramFlags(0), notes_at, 0, notes.len())];
     let mut end = (notes_at + notes.len()).next_multiple_of(PAGE);
     for mapping in &mappings {
         let len = copy(image, mapping, &file, end)?;
-        let flag = |letter, flag| if mapping.attributes[..3].contains(letter) { flag } else { 0 };
+        let flag = |letter, flag| if mapping.attributes[..3].contains(letter) { flag } else { ProgramFlags(0) };
         let flags = elf::PF_R | flag('w', elf::PF_W) | flag('x', elf::PF_X);
         headers.push(segment(elf::PT_LOAD, flags, end, mapping.addresses.start, len));
         end += len;
@@ -67,8 +67,8 @@ fn copy(image: &Image, mapping: &Mapping, file: &File, offset: usize) -> io::Res
 
 /// Returns the notes: the status of each thread, and the auxiliary vector, by which a debugger finds the libraries.
 fn notes(threads: &[(c_int, Vec<u8>)], auxiliary: &[[u64; 2]]) -> Vec<u8> {
-    let note = |kind: u32, contents: &[u8]| {
-        let header = ["CORE\0".len() as u32, contents.len() as u32, kind];
+    let note = |kind: NoteType, contents: &[u8]| {
+        let header = ["CORE\0".len() as u32, contents.len() as u32, kind.0];
         [pod::bytes_of_slice(&header), b"CORE\0\0\0\0", contents].concat()
     };
     let mut all = vec![];
@@ -82,7 +82,7 @@ fn notes(threads: &[(c_int, Vec<u8>)], auxiliary: &[[u64; 2]]) -> Vec<u8> {
     all
 }
 
-fn segment(kind: u32, flags: u32, offset: usize, address: usize, len: usize) -> ProgramHeader64<LE> {
+fn segment(kind: ProgramType, flags: ProgramFlags, offset: usize, address: usize, len: usize) -> ProgramHeader64<LE> {
     let word = |value: usize| U64::new(LE, value as u64);
     ProgramHeader64 {
         p_type: U32::new(LE, kind),
@@ -110,16 +110,16 @@ fn file_header(segments: u16) -> FileHeader64<LE> {
         },
         e_type: U16::new(LE, elf::ET_CORE),
         e_machine: U16::new(LE, elf::EM_X86_64),
-        e_version: U32::new(LE, elf::EV_CURRENT.into()),
+        e_version: U32::new(LE, elf::EV_CURRENT.0.into()),
         e_entry: U64::new(LE, 0),
         e_phoff: U64::new(LE, size_of::<FileHeader64<LE>>() as u64),
         e_shoff: U64::new(LE, 0),
-        e_flags: U32::new(LE, 0),
+        e_flags: U32::default(),
         e_ehsize: half(size_of::<FileHeader64<LE>>()),
         e_phentsize: half(size_of::<ProgramHeader64<LE>>()),
         e_phnum: U16::new(LE, segments),
         e_shentsize: half(0),
         e_shnum: half(0),
-        e_shstrndx: half(0),
+        e_shstrndx: U16::new(LE, elf::SHN_UNDEF),
     }
 }

@@ -80,7 +80,7 @@ impl Elf {
 
     /// Returns the offsets of the sections with instructions.
     pub(crate) fn code(&self) -> impl Iterator<Item = Range<usize>> {
-        let is_code = |it: &&Section| it.kind == elf::SHT_PROGBITS && it.flags & elf::SHF_EXECINSTR != 0;
+        let is_code = |it: &&Section| it.kind == elf::SHT_PROGBITS && it.flags.contains(elf::SHF_EXECINSTR);
         self.file.sections().iter().filter(is_code).map(|it| it.offsets.start..it.offsets.end.min(ADDRESS_END))
     }
 

@@ -24,9 +24,7 @@ fn obstacle_in(kernel: &str, processor: &str) -> Option<&'static str> {
 
 /// Returns the processor's name. Under Rosetta, `/proc/cpuinfo` may describe the real one.
 fn processor() -> String {
-    #[allow(unused_unsafe, reason = "the function is unsafe in the oldest supported Rust")]
-    // SAFETY: each x86-64 processor has the instruction.
-    let parts = [0x8000_0002, 0x8000_0003, 0x8000_0004].map(|leaf| unsafe { std::arch::x86_64::__cpuid(leaf) });
+    let parts = [0x8000_0002, 0x8000_0003, 0x8000_0004].map(std::arch::x86_64::__cpuid);
     let words = parts.into_iter().flat_map(|part| [part.eax, part.ebx, part.ecx, part.edx]);
     words.flat_map(u32::to_le_bytes).take_while(|byte| *byte != 0).map(char::from).collect()
 }

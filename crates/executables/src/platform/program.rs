@@ -109,5 +109,5 @@ fn trim(mut text: &[u8]) -> &[u8] {
 
 /// Returns the folders that were installed together with an executable, if it lies in a `bin` or `sbin`.
 pub(crate) fn installation(path: &Path) -> Vec<PathBuf> {
-    tumult_interpose::outside(|| path.parent().map(crate::installed_with).unwrap_or_default())
+    tumult_interpose::outside(|| path.parent().map_or_default(crate::installed_with))
 }

@@ -151,12 +151,13 @@ pub(crate) fn library() -> Vec<u8> {
     let mut put = |at: u64, bytes: &[u8]| file[at as usize..][..bytes.len()].copy_from_slice(bytes);
     let pair = |low: u32, high: u32| u64::from(low) | u64::from(high) << 32;
 
-    put(0, &[0x7f, b'E', b'L', b'F', elf::ELFCLASS64, elf::ELFDATA2LSB, elf::EV_CURRENT]);
-    put(16, bytes_of_slice(&[elf::ET_DYN, elf::EM_X86_64, elf::EV_CURRENT.into()]));
+    put(0, &[0x7f, b'E', b'L', b'F', elf::ELFCLASS64.0, elf::ELFDATA2LSB.0, elf::EV_CURRENT.0]);
+    put(16, bytes_of_slice(&[elf::ET_DYN.0, elf::EM_X86_64.0, elf::EV_CURRENT.0.into()]));
     put(32, &HEADERS.to_ne_bytes());
     // The sizes of this header and of a program header, and the number of those.
     put(52, bytes_of_slice(&[HEADERS as u16, size_of::<libc::Elf64_Phdr>() as u16, 2]));
-    let segment = |kind, at, len, alignment| [pair(kind, elf::PF_R | elf::PF_X), at, at, at, len, len, alignment];
+    let flags = elf::PF_R | elf::PF_X;
+    let segment = |kind: elf::ProgramType, at, len, alignment| [pair(kind.0, flags.0), at, at, at, len, len, alignment];
     let segments =
         [segment(elf::PT_LOAD, 0, PAGE as u64, PAGE as u64), segment(elf::PT_DYNAMIC, DYNAMIC, HASH - DYNAMIC, 8)];
     put(HEADERS, bytes_of_slice(segments.as_flattened()));
@@ -164,7 +165,7 @@ pub(crate) fn library() -> Vec<u8> {
     let mut names = b"\0linux-vdso.so.1\0".to_vec();
     for (n, name) in (0..).zip(FUNCTIONS) {
         // A global function of section 1.
-        let kind = u32::from(elf::STB_GLOBAL << 4 | elf::STT_FUNC) | 1 << 16;
+        let kind = u32::from(elf::STB_GLOBAL.0 << 4 | elf::STT_FUNC.0) | 1 << 16;
         let symbol = [pair(names.len() as u32, kind), CODE + n * FUNCTION_LEN as u64, FUNCTION_LEN as u64];
         put(SYMBOLS + (n + 1) * size_of_val(&symbol) as u64, bytes_of_slice(&symbol));
         names.extend(name.bytes().chain([0]));
@@ -173,7 +174,7 @@ pub(crate) fn library() -> Vec<u8> {
     // One bucket, whose chain leads through the symbols 1, 2 and 3.
     put(HASH, bytes_of_slice(&[1_u32, 4, 1, 0, 2, 3, 0]));
     // Go reads the list of versions even if there is none. Its only entry names the file, and has the index 0 of no symbol.
-    put(VERSIONS, bytes_of_slice(&[elf::VER_DEF_CURRENT, elf::VER_FLG_BASE, 0, 1]));
+    put(VERSIONS, bytes_of_slice(&[elf::VER_DEF_CURRENT, elf::VER_FLG_BASE.0, 0, 1]));
     put(VERSIONS + 8, bytes_of_slice(&[0_u32, 20, 0, 1, 0]));
     let entries = [
         (elf::DT_VERDEF, VERSIONS),
@@ -184,7 +185,7 @@ pub(crate) fn library() -> Vec<u8> {
         (elf::DT_STRTAB, NAMES),
         (elf::DT_STRSZ, names.len() as u64),
     ];
-    put(DYNAMIC, bytes_of_slice(entries.map(|(tag, value)| [tag.into(), value]).as_flattened()));
+    put(DYNAMIC, bytes_of_slice(entries.map(|(tag, value)| [tag.0 as u64, value]).as_flattened()));
     put(CODE, &tumult_vdso_code);
     file
 }

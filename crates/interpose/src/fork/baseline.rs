@@ -149,7 +149,7 @@ impl<'a> Baseline<'a> {
         };
         mappings.all().iter().try_for_each(|pages| each_page(&self.files.page_table, pages, &mut add))?;
         // Each run changes something. A system that reports nothing cannot tell.
-        self.faults = Some(faults()).filter(|_| changed.len > 0);
+        self.faults = (changed.len > 0).then(faults);
         self.faults.map(drop)
     }
 

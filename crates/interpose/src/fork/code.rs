@@ -73,9 +73,9 @@ impl PremappedCode {
             add(begin | START_OF_MAPPING);
             let mut entries_here = vec![0; (end - begin) / page * 8];
             entries.read_exact_at(&mut entries_here, (begin / page * 8) as u64)?;
-            let is_mapped = |entry: &[u8]| entry[7] & 0x80 != 0;
+            let is_mapped = |entry: &[u8; 8]| entry[7] & 0x80 != 0;
             let mut last = 0;
-            for (n, _) in entries_here.chunks_exact(8).enumerate().filter(|(_, entry)| is_mapped(entry)) {
+            for (n, _) in entries_here.as_chunks::<8>().0.iter().enumerate().filter(|(_, entry)| is_mapped(entry)) {
                 let at = begin + n * page;
                 if at / FAULT_AROUND_BYTES != last {
                     last = at / FAULT_AROUND_BYTES;

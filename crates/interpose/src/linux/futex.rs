@@ -67,7 +67,7 @@ mod tests {
     use super::super::super::testing::{set_monotonic, simulated, take_sleeps};
     use super::CALL;
 
-    const LONG: Duration = Duration::from_secs(86_400);
+    const LONG: Duration = Duration::from_hours(24);
     const LONG_NS: u64 = 86_400 * 1_000_000_000;
 
     /// With the real kernel, each of these would wait for days or not at all.

@@ -191,7 +191,7 @@ impl RobustList {
                 }
                 let word = AtomicU32::from_ptr(link.wrapping_add(head.add(1).read()) as *mut u32);
                 link = (link as *const usize).read() & !1;
-                let _ = word.fetch_update(Ordering::Release, Ordering::Relaxed, |old| {
+                let _ = word.try_update(Ordering::Release, Ordering::Relaxed, |old| {
                     Some(old & FUTEX_WAITERS | FUTEX_OWNER_DIED)
                 });
                 // glibc never uses private futexes for these.

@@ -109,8 +109,8 @@ impl SnapshotInternals for Snapshot {
 
     fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
         let lens: Vec<usize> = self.contents().map(<[u8]>::len).collect();
-        let index = postcard::to_allocvec(&(&self.entries, &self.attributes, lens))
-            .expect("lists and strings can be serialized");
+        let index =
+            postcard::to_vec(&(&self.entries, &self.attributes, lens)).expect("lists and strings can be serialized");
         std::iter::once(index.into()).chain(self.contents().map(Cow::Borrowed))
     }
 

@@ -181,7 +181,7 @@ impl UdpSockets {
 
     /// Closes all sockets of a process and returns their waiters.
     pub(crate) fn close_all(&mut self, process: ProcessId, packets: &mut Packets) -> Vec<Waiter> {
-        let bound = self.ports.get(process.index()).map(|ports| ports.bound.clone()).unwrap_or_default();
+        let bound = self.ports.get(process.index()).map_or_default(|ports| ports.bound.clone());
         bound.into_iter().flat_map(|(_, index)| self.shut(index, packets)).collect()
     }
 

@@ -166,7 +166,7 @@ mod tests {
         assert_eq!((0..logs.len()).map(|n| logs.get(n).unwrap()).collect::<Vec<_>>(), all);
         assert_eq!(logs.get(4), None);
         assert_eq!([0, 1, 2, 4].map(|n| logs.between(n)), [0..1, 1..1, 1..3, 3..4]);
-        let back: Logs = postcard::from_bytes(&postcard::to_allocvec(&logs).unwrap()).unwrap();
+        let back: Logs = postcard::from_bytes(&postcard::to_vec(&logs).unwrap()).unwrap();
         assert_eq!(back, logs);
     }
 }

@@ -262,7 +262,7 @@ impl Trace {
 
     /// Returns the features of the run, if they were collected.
     pub fn take_features(&mut self) -> Vec<Feature> {
-        self.features.take().map(|features| features.first).unwrap_or_default()
+        self.features.take().map_or_default(|features| features.first)
     }
 
     /// Forwards everything that is recorded to `echo` from now on. If the run is not recorded, nothing is forwarded.

@@ -408,7 +408,7 @@ mod tests {
         trace.label(1, "main", Some(Site::caller()));
         trace.note(Time::from_nanos(u64::MAX), Kind::Name, u64::MAX, 7, &[0; 300]);
         let recording = trace.take_recording().unwrap();
-        let bytes = postcard::to_allocvec(&recording).unwrap();
+        let bytes = postcard::to_vec(&recording).unwrap();
         let back: Recording = postcard::from_bytes(&bytes).unwrap();
         assert_eq!(back, recording);
         assert_eq!(back.task(0, 1), recording.task(0, 1));

@@ -51,6 +51,7 @@ macro_rules! table {
             /// The contract of libc's function applies.
             #[unsafe(no_mangle)]
             #[allow(non_snake_case, reason = "libc's name")]
+            #[allow(invalid_runtime_symbol_definitions, reason = "the parameters are the registers of libc's signature")]
             unsafe extern "C-unwind" fn $name(a: usize, b: usize, c: usize, d: usize, e: usize, f: usize, g: usize) -> usize {
                 static FUNCTION: $crate::calls::entry::Function = $crate::calls::entry::Function::new(
                     $crate::calls::entry::c_name!($name),

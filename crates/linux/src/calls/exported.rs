@@ -29,7 +29,8 @@ fn exported() -> BTreeSet<String> {
     for (index, symbol) in symbols.enumerate() {
         let version = versions.version_index(NE, index);
         let is_function = [STT_FUNC, STT_GNU_IFUNC].contains(&symbol.st_type()) && !symbol.is_undefined(NE);
-        let is_internal = versions.version(version).unwrap().is_some_and(|version| version.name() == b"GLIBC_PRIVATE");
+        let is_internal =
+            versions.version(version.index()).unwrap().is_some_and(|version| version.name() == b"GLIBC_PRIVATE");
         // Hidden versions exist only for old programs.
         if is_function && !version.is_hidden() && !is_internal {
             found.insert(String::from_utf8(symbols.symbol_name(NE, symbol).unwrap().to_vec()).unwrap());

@@ -241,7 +241,7 @@ impl Inotify {
             let Some(place) = into.get_mut(filled..filled + EVENT_HEADER_LEN + len) else { break };
             place.fill(0);
             let words = [event.watch.cast_unsigned(), event.mask, event.cookie, len as u32];
-            for (place, word) in place.chunks_exact_mut(4).zip(words) {
+            for (place, word) in place.as_chunks_mut::<4>().0.iter_mut().zip(words) {
                 place.copy_from_slice(&word.to_ne_bytes());
             }
             place[EVENT_HEADER_LEN..EVENT_HEADER_LEN + event.name.len()].copy_from_slice(event.name.as_bytes());

@@ -61,7 +61,7 @@ impl Layout {
             name: texts(elf::DT_SONAME).next(),
             needed: texts(elf::DT_NEEDED).collect(),
             directories: texts(elf::DT_RUNPATH).chain(texts(elf::DT_RPATH)).next().unwrap_or_default(),
-            stays: dynamic.value(elf::DT_FLAGS_1).is_some_and(|flags| flags & elf::DF_1_NODELETE as usize != 0),
+            stays: dynamic.value(elf::DT_FLAGS_1).is_some_and(|flags| flags & elf::DF_1_NODELETE.0 as usize != 0),
         })
     }
 }
@@ -69,15 +69,14 @@ impl Layout {
 /// Returns the table at `offsets`. It is empty unless it is within the file.
 fn table<T: Pod>(file: &mut [u8], offsets: Range<usize>) -> &mut [T] {
     let bytes = file.get_mut(offsets).unwrap_or_default();
-    pod::slice_from_bytes_mut(bytes, bytes.len() / size_of::<T>()).map(|(table, _)| table).unwrap_or_default()
+    pod::slice_from_bytes_mut(bytes, bytes.len() / size_of::<T>()).map_or_default(|(table, _)| table)
 }
 
 /// Disables the entries of the dynamic section that the real loader must not act on.
 fn hide_entries(entries: &mut [Dyn64<LE>]) {
     for entry in entries {
-        let Ok(tag) = u32::try_from(entry.d_tag.get(LE)) else { continue };
         let value = entry.d_val.get(LE);
-        match tag {
+        match entry.d_tag.get(LE) {
             elf::DT_NULL => break,
             // The loader ignores checksums.
             elf::DT_INIT
@@ -86,8 +85,8 @@ fn hide_entries(entries: &mut [Dyn64<LE>]) {
             | elf::DT_FINI_ARRAY
             | elf::DT_SONAME
             | elf::DT_RUNPATH
-            | elf::DT_RPATH => entry.d_tag.set(LE, elf::DT_CHECKSUM.into()),
-            elf::DT_FLAGS_1 => entry.d_val.set(LE, value & !u64::from(elf::DF_1_NODELETE)),
+            | elf::DT_RPATH => entry.d_tag.set(LE, elf::DT_CHECKSUM),
+            elf::DT_FLAGS_1 => entry.d_val.set(LE, value & !elf::DF_1_NODELETE.0),
             _ => {}
         }
     }

@@ -72,5 +72,5 @@ impl Defect {
     /// The quota of [`Quota`](Self::Quota).
     pub(super) const QUOTA: usize = 3000;
     /// The validity of the credential with [`ExpiredCredential`](Self::ExpiredCredential).
-    pub(super) const VALID: Duration = Duration::from_secs((7 * 24 + 8) * 3600);
+    pub(super) const VALID: Duration = Duration::from_hours(7 * 24 + 8);
 }

@@ -47,7 +47,7 @@ pub struct Limits {
 impl Default for Limits {
     /// Returns the limits for a fleet with the default policy.
     fn default() -> Self {
-        Self { recoveries: 3, answer: Duration::from_secs(60), complete: Duration::from_secs(4 * 3600) }
+        Self { recoveries: 3, answer: Duration::from_secs(60), complete: Duration::from_hours(4) }
     }
 }
 

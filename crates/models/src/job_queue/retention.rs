@@ -30,7 +30,7 @@ impl Jobs {
         if jobs.is_empty() {
             return vec![];
         }
-        let of = |job: &JobId| self.job(*job).map(|job| job.executions.clone()).unwrap_or_default();
+        let of = |job: &JobId| self.job(*job).map_or_default(|job| job.executions.clone());
         let executions: Vec<ExecutionId> = jobs.iter().flat_map(of).collect();
         let open = executions.iter().filter_map(|e| self.execution(*e)).filter(|e| !e.status.is_final());
         let mut events: Vec<Event> = open

@@ -239,7 +239,7 @@ mod tests {
             pinned_at: None,
             shard: None,
             wall: Duration::from_millis(3_100),
-            virtual_time: Duration::from_secs(2460),
+            virtual_time: Duration::from_mins(41),
             failure,
             budget: "",
             details: &SOUND,

@@ -53,7 +53,7 @@ pub(super) fn write_failure_files(
     let first = recorded.clone().next();
     let view =
         first.and_then(|(_, run)| Some(RunView { recording: run.recording.as_ref()?, names: &run.process_names }));
-    let histories = first.map(|(_, run)| &*run.histories).unwrap_or_default();
+    let histories = first.map_or_default(|(_, run)| &*run.histories);
     let exported = view.filter(|view| view.recording.len() <= EXPORTED);
     let runs: Vec<RunData> =
         recorded.map(|(label, run)| RunData::of(*label, run, config.epoch_ns, runs.len())).collect();

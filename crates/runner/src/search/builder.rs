@@ -33,7 +33,7 @@ const SEEDS: u64 = 100;
 const EXPLAIN: Duration = Duration::from_secs(20);
 
 /// The longest limit of real time: 100 years. A longer one would overflow when it is added to the current time.
-const LONGEST: Duration = Duration::from_secs(100 * 365 * 86_400);
+const LONGEST: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// A search over many seeds, as `#[tumult_sim::test]` runs it. Use it in tools, and in tests that expect a failure.
 ///

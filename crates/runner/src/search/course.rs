@@ -46,7 +46,7 @@ pub(super) fn describe_causes(
         || best.listing.observations.findings.iter().any(|(found, defect)| defect.is_some() && found.process.is_none());
     let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
-    let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();
+    let changes = traffic.map_or_default(|it| it.changes(&story));
     cause.extend(describe_disturbances(best));
     // These two say all that the single events would, without the work of the servers.
     let how = if cause.is_empty() || story.lines.is_empty() { how } else { vec![] };

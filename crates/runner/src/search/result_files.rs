@@ -187,7 +187,7 @@ impl ResultFiles {
     }
 
     fn of_crate(&self, state: &str) -> PathBuf {
-        let check = self.check.map(|hash| format!("-{hash:016x}")).unwrap_or_default();
+        let check = self.check.map_or_default(|hash| format!("-{hash:016x}"));
         self.folder.join(format!("{state}-{}{check}.json", self.own_crate))
     }
 

@@ -208,7 +208,7 @@ impl<'a> Runner<'a> {
             })
         };
         let seed_in_process =
-            |run: &Option<Claimed>| Some(seed_of_run(&run.as_ref()?.config)).filter(|_| !self.isolator.is_on());
+            |run: &Option<Claimed>| run.as_ref().filter(|_| !self.isolator.is_on()).map(|run| seed_of_run(&run.config));
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, mut outcome: RunOutcome| {

@@ -7,7 +7,6 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::SocketAddr;
 
-use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -44,41 +43,16 @@ pub fn encode<M: Serialize + ?Sized>(message: &M) -> io::Result<Vec<u8>> {
 /// # sim.run();
 /// ```
 pub fn decode<M: DeserializeOwned>(bytes: &[u8]) -> Option<M> {
-    match postcard::take_from_bytes(bytes) {
-        Ok((message, [])) => Some(message),
-        _ => None,
-    }
+    postcard::from_bytes_exact(bytes).ok()
 }
 
 pub(super) fn encode_into<M: Serialize + ?Sized>(bytes: &mut Vec<u8>, message: &M) -> io::Result<()> {
-    postcard::serialize_with_flavor(message, Append(bytes)).map_err(|error| {
+    postcard::to_extend(message, bytes).map_err(|error| {
         io::Error::new(
             io::ErrorKind::InvalidInput,
             format!("failed to encode a {}: {error}", std::any::type_name::<M>()),
         )
     })
-}
-
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl Flavor for Append<'_> {
-    type Output = ();
-
-    #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
 }
 
 /// A message as text. It exists only in the run that collects the details of a report.

@@ -87,7 +87,7 @@ pub(super) fn relevant(output: &VecDeque<Line>, since: Time) -> Vec<Line> {
     let warns = |line: &&Printed<'_>| WARNINGS.iter().any(|word| line.text.to_lowercase().contains(word));
     let warnings: Vec<&Printed<'_>> = earlier.iter().rev().filter(warns).take(WARNINGS_MAX).collect();
     let with_place = |printed: &Printed<'_>| {
-        let place = printed.place().map(|place| format!("   at {place}")).unwrap_or_default();
+        let place = printed.place().map_or_default(|place| format!("   at {place}"));
         (output[printed.index].0, format!("{}{place}", printed.text))
     };
     warnings.into_iter().rev().chain(recent).map(with_place).collect()

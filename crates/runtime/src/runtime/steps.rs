@@ -133,7 +133,7 @@ impl Steps {
         }
         let locator = Locator::new();
         let resolved = self.all.iter().map(|(step, stack)| Step {
-            caller: stack.as_ref().map(|stack| stack.caller(&locator)).unwrap_or_default(),
+            caller: stack.as_ref().map_or_default(|stack| stack.caller(&locator)),
             ..step.clone()
         });
         tumult_interpose::outside(|| resolved.collect())

@@ -47,7 +47,7 @@ pub(crate) fn analyse(evidence: &Evidence<'_>) -> AnalysisRecord {
         actual_degradation: actual.degradation,
         actual_data_loss: actual.data_loss,
         estimate_accuracy: accuracy.as_ref().and_then(super::weighted::Weighted::mean),
-        accuracy_terms: accuracy.map(super::weighted::Weighted::into_terms).unwrap_or_default(),
+        accuracy_terms: accuracy.map_or_default(super::weighted::Weighted::into_terms),
         estimate_outcome_match: estimate.zip(actual.outcome).map(|(e, a)| e.expected_outcome == a),
         estimate_recovery_delta_s: actual_recovery_s.zip(expected_recovery_s).map(|(a, e)| a - e),
         recovery_target_s,

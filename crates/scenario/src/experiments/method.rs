@@ -83,7 +83,6 @@ impl Method {
 }
 
 #[cfg(test)]
-#[expect(clippy::float_cmp, reason = "these figures are exact in binary")]
 mod tests {
     use proptest::prelude::*;
 

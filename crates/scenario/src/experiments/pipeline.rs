@@ -18,7 +18,7 @@ use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::Cause;
 
 /// The longest experiment: 100 years.
-const LENGTH_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
+const LENGTH_MAX: Duration = Duration::from_hours(100 * 365 * 24);
 /// Maximum number of samples of one probe. All of them are kept until the end of the run.
 const SAMPLES_MAX: u128 = 100_000_000;
 

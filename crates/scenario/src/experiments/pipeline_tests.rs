@@ -81,7 +81,7 @@ fn pause_is_recorded_in_all_phases() {
     let post = j.post.as_ref().unwrap();
     assert!(post.fully_recovered);
     assert_eq!(post.recovery_duration_s, Some(0.1));
-    assert!(post.data_integrity_verified == Some(true));
+    assert_eq!(post.data_integrity_verified, Some(true));
     let fault = &j.faults[0];
     assert!(fault.met && fault.fault.starts_with("t1 at 6.000s pause server"), "{fault:?}");
     assert_eq!(fault.rolled_back_epoch_ns, Some(post.rollback_epoch_ns));

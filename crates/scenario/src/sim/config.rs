@@ -157,7 +157,7 @@ impl Default for SimConfig {
             epoch_ns: 1_767_225_600_000_000_000,
             microstep_limit: 100_000,
             buggify: false,
-            time_limit: Duration::from_secs(86_400),
+            time_limit: Duration::from_hours(24),
             plan: None,
             choices: Choices::default(),
             search: SearchOptions::default(),

@@ -67,7 +67,7 @@ impl Sim {
 
     /// Returns the files of the executables, and describes their crashes and their output if a failure is `reported`.
     pub(super) fn executables_outcome(&self, reported: Option<&Failure>) -> ExecutablesOutcome {
-        let crashes = reported.map(|failure| self.describe_crashes(failure)).unwrap_or_default();
+        let crashes = reported.map_or_default(|failure| self.describe_crashes(failure));
         let all = self.run.executables.borrow();
         let hang = reported.filter(|failure| failure.is_hang());
         let is_tested = |process| !all.serves_test(process);
@@ -98,10 +98,10 @@ impl Sim {
             files: all.files().to_vec(),
             inputs: all.file_use.inputs.iter().chain(copied).map(|path| path.display().to_string()).collect(),
             crashes,
-            endless_loop: reported.map(|_| all.describe_loop()).unwrap_or_default(),
-            crashed: reported.map(|_| all.crashed()).unwrap_or_default(),
+            endless_loop: reported.map_or_default(|_| all.describe_loop()),
+            crashed: reported.map_or_default(|_| all.crashed()),
             stuck: vec![],
-            output: hang.map(|_| all.describe_output(&self.process_names())).unwrap_or_default(),
+            output: hang.map_or_default(|_| all.describe_output(&self.process_names())),
         }
     }
 }

@@ -182,7 +182,7 @@ impl Sim {
             return;
         }
         let states = self.liveness.states.lines();
-        let timeline = open.requirement.load.as_ref().map(|load| load.timeline(&open.window)).unwrap_or_default();
+        let timeline = open.requirement.load.as_ref().map_or_default(|load| load.timeline(&open.window));
         let world = self.run.world.borrow();
         let (before, now) = (open.activity.as_ref(), Activity::of(&world));
         let polls =

@@ -12,7 +12,7 @@ use tumult_runtime::runtime::Cause;
 use tumult_runtime::task::{Stop, Until, deadlock, table};
 
 /// The longest wait for a deadline, unless the time limit of the run is longer.
-const WAIT_MAX: Duration = Duration::from_secs(86_400);
+const WAIT_MAX: Duration = Duration::from_hours(24);
 
 impl Sim {
     /// Runs until each `eventually` that fails now holds again or misses its deadline. Later failures do not prolong the run,

@@ -18,7 +18,7 @@ pub const FREE_TIME: Duration = Duration::from_secs(300);
 const LIMITS: &[(Duration, u64)] = &[(FREE_TIME, 50_000)];
 /// The same in a search, many of whose runs poll for something that the fault has lost. The first time exceeds its delays,
 /// and the second one the usual leases.
-const LIMITS_IF_DISTURBED: &[(Duration, u64)] = &[(Duration::from_secs(100), 50_000), (Duration::from_secs(660), 500)];
+const LIMITS_IF_DISTURBED: &[(Duration, u64)] = &[(Duration::from_secs(100), 50_000), (Duration::from_mins(11), 500)];
 /// A wake-up follows at least this time in which nothing runs. Threads that work together pause for less.
 const IDLE_MIN: Duration = Duration::from_micros(500);
 /// The time in which an interrupted suite can print its failures.

@@ -181,7 +181,7 @@ impl Sim {
         let undecided = || Failure { cause: Cause::Undecided { what: String::new() }, at: self.now(), process: None };
         let pending = self.config.search.audit.map(|_| undecided());
         let reported = failure.as_ref().or(pending.as_ref());
-        let servers = reported.map(|failure| self.server_states(failure)).unwrap_or_default();
+        let servers = reported.map_or_default(|failure| self.server_states(failure));
         let (edges, recording) = (self.run.edges.take(), self.recording());
         let histories =
             if recording.is_some() { self.histories.iter().map(|history| history.export()).collect() } else { vec![] };

@@ -119,7 +119,7 @@ mod drawn {
             // Each run formats them, because a recorded run must allocate the same memory as any other.
             let shown = operations.iter().take(SHOWN_MAX).map(|it| format!("{it:?}")).collect();
             let wanted = self.config.search.wanted_workload.as_ref().filter(|(of, _)| *of == number);
-            let similar = wanted.map(|(_, wanted)| similar(&strategy, number, wanted)).unwrap_or_default();
+            let similar = wanted.map_or_default(|(_, wanted)| similar(&strategy, number, wanted));
             self.workloads.push(DrawnWorkload { operations: operations.len(), drawn, stepped, shown, similar });
             operations
         }

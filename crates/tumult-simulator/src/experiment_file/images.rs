@@ -73,7 +73,7 @@ fn set_readiness(machine: &mut Machine, image: Option<&Image>) {
 }
 
 fn health_probe(machine: &Machine, image: &Image) -> Option<Ready> {
-    let declared = machine.service.as_ref().map(|service| service.health.clone()).unwrap_or_default();
+    let declared = machine.service.as_ref().map_or_default(|service| service.health.clone());
     probe(declared.or(&image.config.healthcheck))
 }
 

@@ -92,7 +92,7 @@ pub(super) fn send(
             (failed.reason, attempts_left) = (Reason::Wrong, 0);
         }
         if result.is_ok() || attempts_left == 0 {
-            let prefix = machine.map(|machine| format!("{machine}: ")).unwrap_or_default();
+            let prefix = machine.map_or_default(|machine| format!("{machine}: "));
             return result.map_err(|it| Failed { text: prefix + &it.text, ..it });
         }
         thread::sleep(deadline.saturating_duration_since(Instant::now()));

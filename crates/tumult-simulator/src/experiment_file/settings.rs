@@ -74,7 +74,7 @@ impl Disks {
         let config = self.read.map(around).into_iter().fold(config, DiskConfig::read);
         let config = self.write.map(around).into_iter().fold(config, DiskConfig::write);
         let config = self.sync.map(around).into_iter().fold(config, DiskConfig::sync);
-        self.capacity_mib.iter().fold(config, |config, mib| config.capacity(Bytes::mib(mib.get().into())))
+        self.capacity_mib.as_ref().map_or(config, |mib| config.capacity(Bytes::mib(mib.get().into())))
     }
 }
 

@@ -11,7 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::problem::lookalike;
 
 /// The longest duration. Sums of a few durations must fit into virtual time.
-pub(super) const SPAN_MAX: Duration = Duration::from_secs(365 * 86_400);
+pub(super) const SPAN_MAX: Duration = Duration::from_hours(365 * 24);
 
 /// A duration with its unit, such as `250ms`, `1.5s` or `2min`.
 #[derive(Clone, Copy, Debug, PartialEq)]

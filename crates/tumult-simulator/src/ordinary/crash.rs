@@ -186,7 +186,7 @@ impl ProcessFunction<()> for Machine {
             }
             if former == Some(Stage::Program) {
                 boots.changes.borrow_mut().end_program(runtime::current(), MACHINE, &printed);
-                let status = status.map(|it| exit_code(it).to_string()).unwrap_or_default() + "\n";
+                let status = status.map_or_default(|it| exit_code(it).to_string()) + "\n";
                 for (path, bytes) in [(PRINTED, &printed[..]), (STATUS, status.as_bytes())] {
                     runtime::with(|world| write_file(world, MACHINE, path, bytes))
                         .expect("no fault outlasts the program");

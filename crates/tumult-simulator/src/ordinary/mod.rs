@@ -259,7 +259,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
 /// Reports the failure of a census with this `finding`. Without a failure, the test has passed.
 fn with_report(census: &Census<'_>, finding: Finding, (found, report): (Found, Option<Report>)) -> Judged {
     let finding = finding.examined(found.failure().is_some(), census.needs_one_test());
-    let reason = found.failure().map(headline).unwrap_or_default();
+    let reason = found.failure().map_or_default(headline);
     let overrun = census.endings().iter().find_map(|ending| match ending {
         Ending::Overran(limit) if census.tally().failed == 0 && finding != Finding::Broken => Some(limit.clone()),
         _ => None,

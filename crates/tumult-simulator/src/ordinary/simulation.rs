@@ -45,7 +45,7 @@ pub(super) struct Machine {
 impl Machine {
     /// Masks the secrets of the machine and of a request, as far as the name of its test allows.
     pub(super) fn hide_secrets(&self, request: &Request) {
-        let mut secrets = self.servers.as_ref().map(|it| it.secrets.clone()).unwrap_or_default();
+        let mut secrets = self.servers.as_ref().map_or_default(|it| it.secrets.clone());
         secrets.values.extend_from_slice(&request.secrets);
         secrets.values.extend(request.variables.iter().flat_map(|(name, value)| in_variable(name, value)));
         secrets.hide(declaration(request));
@@ -57,7 +57,7 @@ pub(super) fn machine(request: &Request, needs: Needs) -> Result<Machine, String
     let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
     let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
     let Tools { readable, variables } =
-        cargo.map(|(_, path)| Tools::beside(path.as_ref(), &request.directory, scans.as_deref())).unwrap_or_default();
+        cargo.map_or_default(|(_, path)| Tools::beside(path.as_ref(), &request.directory, scans.as_deref()));
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
     let servers =
         request.has_servers().then(|| TestServers::new(&request.servers, request.machine_name())).transpose()?;

@@ -46,7 +46,7 @@ pub(crate) fn check(run: &DisturbedRun<'_>) -> Vec<Retry> {
         judge(run, attempts)
             .unwrap_or_else(|why| Some(Retry::Unchecked(format!("`{}` was sent again, but {why}", attempts.write("")))))
     };
-    let earlier = steps.as_ref().map(|steps| steps.repeated(run)).unwrap_or_default();
+    let earlier = steps.as_ref().map_or_default(|steps| steps.repeated(run));
     let mut own: Vec<Retry> = traffic.attempts(run).iter().filter_map(judge).chain(unconfirmed(run)).collect();
     let is_unknown = if own.is_empty() {
         // The data is not read after a method that is idempotent by definition.

@@ -26,7 +26,7 @@ struct Step<'a> {
 
 /// Returns the finding if the test fails because its retry of the disturbed request has taken effect again.
 pub(super) fn duplicate(run: &DisturbedRun<'_>) -> Option<Retry> {
-    let disturbed = Some(&run.listing.exchanges[run.disturbed]).filter(|_| run.has_failed)?;
+    let disturbed = run.has_failed.then(|| &run.listing.exchanges[run.disturbed])?;
     let steps = Step::all(&run.listing.exchanges, disturbed.sender);
     let firsts = steps.iter().filter(|step| step.last_exchange() == run.disturbed);
     let retried: Vec<_> = firsts.filter_map(|first| Some((first, from_retry(&steps, first)?))).collect();

@@ -123,7 +123,7 @@ async fn follower(sums: Observed<Sums>, keeps_newer: bool) -> std::io::Result<()
             }
         }
         let (entries, sum) = *state.borrow();
-        sums.update(|sums| sums.wrong = Some((entries, sum)).filter(|_| sums.right[entries as usize] != sum));
+        sums.update(|sums| sums.wrong = (sums.right[entries as usize] != sum).then_some((entries, sum)));
         reply.send(&entries)?;
     }
 }

@@ -66,11 +66,11 @@ async fn node(back: Observed<ReadBack>, two_slots: bool) -> std::io::Result<()> 
     disk::sync_dir("/").await?;
     let stored = disk::read("/record").await?;
     let mut version = 0;
-    for slot in stored.chunks_exact(RECORD) {
+    for slot in stored.as_chunks::<RECORD>().0 {
         if two_slots && slot[RECORD - 4..] != checksum(slot) {
             continue;
         }
-        let sectors: Vec<u8> = slot.chunks_exact(SECTOR).map(|sector| sector[0]).collect();
+        let sectors: Vec<u8> = slot.as_chunks::<SECTOR>().0.iter().map(|sector| sector[0]).collect();
         if sectors.iter().any(|s| *s != sectors[0]) {
             back.update(|back| back.0 = Some(sectors.clone()));
         }

@@ -84,7 +84,7 @@ async fn recover() -> std::io::Result<u64> {
         // yet.
         File::options().write(true).open(path(segment)).await?.sync_all().await?;
         let bytes = disk::read(path(segment)).await?;
-        let there = bytes.chunks_exact(RECORD).take_while(|record| record[0] == 1).count() as u64;
+        let there = bytes.as_chunks::<RECORD>().0.iter().take_while(|record| record[0] == 1).count() as u64;
         if there < RECORDS_A_SEGMENT {
             return Ok(segment * RECORDS_A_SEGMENT + there);
         }

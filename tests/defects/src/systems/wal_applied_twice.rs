@@ -86,7 +86,7 @@ async fn counter(sums: Observed<Sums>, by_number: bool) -> std::io::Result<()> {
     let read = disk::read("/checkpoint").await.unwrap_or_default();
     let (mut sum, mut number): Checkpoint = decode(&read).unwrap_or_default();
     let log = disk::read("/log").await.unwrap_or_default();
-    let entries = log.chunks_exact(512).map(|entry| {
+    let entries = log.as_chunks::<512>().0.iter().map(|entry| {
         // The encoded length is not stored, so try all lengths; the rest of the sector is padding.
         let length = (1..=20).find(|length| decode::<(u64, u64)>(&entry[..*length]).is_some());
         length.and_then(|length| decode::<(u64, u64)>(&entry[..length])).unwrap_or_default()

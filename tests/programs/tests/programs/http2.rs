@@ -21,7 +21,7 @@ type Failed = Box<dyn std::error::Error + Send + Sync>;
 
 async fn answer(request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
     let path = request.uri().path().to_owned();
-    let body = request.into_body().collect().await.map(http_body_util::Collected::to_bytes).unwrap_or_default();
+    let body = request.into_body().collect().await.map_or_default(http_body_util::Collected::to_bytes);
     Ok(Response::new(Full::new(Bytes::from([path.as_bytes(), b" ", &body].concat()))))
 }
 

@@ -1,5 +1,7 @@
 //! rustls sessions on tokio's streams.
 
+#![expect(deprecated, reason = "programs commonly let the features select the provider")]
+
 use std::io;
 use std::sync::Arc;
 

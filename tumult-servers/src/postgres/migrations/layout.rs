@@ -120,7 +120,7 @@ fn select(all: &[Name]) -> Result<Vec<Name>, String> {
         }
     }
     if selected.is_empty() {
-        let others = all.last().map(|name| format!(", only files such as `{}`", name.path)).unwrap_or_default();
+        let others = all.last().map_or_default(|name| format!(", only files such as `{}`", name.path));
         return Err(format!("the directory contains no `*.sql` migration{others}; correct the path, or {WAY_OUT}"));
     }
     Ok(selected)

@@ -177,7 +177,7 @@ impl BankClient for Primary {
 
     fn balances(&mut self) -> Result<Vec<(u64, i64)>, Error> {
         let fields = numbers::<i64>(&self.redis.call(["HGETALL", self.name])?)?;
-        Ok(fields.chunks_exact(2).map(|pair| (pair[0] as u64, pair[1])).collect())
+        Ok(fields.as_chunks::<2>().0.iter().map(|pair| (pair[0] as u64, pair[1])).collect())
     }
 }
 

@@ -73,16 +73,14 @@ impl Inspector for InspectedThread {
 
 /// Returns the address, the kind and the first byte of the atomic operations of a real executable.
 pub(crate) fn atomic_operations(path: &str) -> &'static [(usize, Operation, u8)] {
-    Module::open(path).map(Module::atomic_operations).unwrap_or_default()
+    Module::open(path).map_or_default(Module::atomic_operations)
 }
 
 /// Describes the waiting goroutines of a Go program that are in its own code. Equal ones are counted.
 fn goroutines(image: &Image) -> Vec<ThreadRow> {
     let locator = Locator::new();
     let mut stacks: Vec<(Stack, usize)> = vec![];
-    for stack in
-        Unwinder::new(image).map(|unwinder| unwinder.of_goroutines()).unwrap_or_default().into_iter().map(Stack)
-    {
+    for stack in Unwinder::new(image).map_or_default(|unwinder| unwinder.of_goroutines()).into_iter().map(Stack) {
         match stacks.iter_mut().find(|(other, _)| *other == stack) {
             Some((_, count)) => *count += 1,
             None => stacks.push((stack, 1)),
@@ -133,7 +131,7 @@ impl Samples {
 impl Stack {
     fn of(process: &Process, context: &Context) -> Self {
         let (image, registers) = (process.image(), context.registers.get());
-        Self(Unwinder::new(&image).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default())
+        Self(Unwinder::new(&image).map_or_default(|unwinder| unwinder.of_thread(&registers)))
     }
 
     fn frames(&self) -> impl Iterator<Item = StackFrame> {
@@ -158,7 +156,7 @@ impl ForeignStack for Stack {
 
     fn place(&self, locator: &Locator) -> String {
         let own = self.frames().find(|frame| frame.origin == Origin::Program).filter(StackFrame::has_file);
-        own.map(|frame| source_line(&frame, locator)).unwrap_or_default()
+        own.map_or_default(|frame| source_line(&frame, locator))
     }
 
     fn functions(&self) -> String {
@@ -200,7 +198,7 @@ impl ForeignStack for Stack {
         Caller {
             lines: outer.first().into_iter().chain(callers).map(|frame| source_line(frame, locator)).collect(),
             is_own: first(Origin::Program).is_some(),
-            called: inner.last().map(|frame| frame.function.clone()).unwrap_or_default(),
+            called: inner.last().map_or_default(|frame| frame.function.clone()),
             seeds_map: calls(&["RandomState", "hashmap_random_keys"]),
             panics: calls(&["rust_begin_unwind", "panicking::begin_panic"]),
         }

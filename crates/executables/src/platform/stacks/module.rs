@@ -82,7 +82,7 @@ impl Module {
     /// Returns the address and the contents of a section, unless it is compressed.
     pub(super) fn section(&self, name: &str) -> Option<(u64, &'static [u8])> {
         let file = self.file.as_ref()?;
-        let section = file.section(name).filter(|section| section.flags & elf::SHF_COMPRESSED == 0)?;
+        let section = file.section(name).filter(|section| !section.flags.contains(elf::SHF_COMPRESSED))?;
         Some((section.addresses.start as u64, file.contents.get(section.offsets.clone())?))
     }
 

@@ -17,10 +17,6 @@ use crate::elf::Segment as FileSegment;
 use crate::fork::page_size;
 use crate::linux::arch::relocations::{R_ABS64, R_COPY, R_GLOB_DAT, R_JUMP_SLOT, R_RELATIVE};
 
-/// The tags of the compact table of relocations, which `object` lacks.
-const DT_RELRSZ: u32 = 35;
-const DT_RELR: u32 = 36;
-
 /// A segment that is never written.
 #[derive(Debug)]
 pub(super) struct Segment {
@@ -77,17 +73,17 @@ impl Executable {
             let at = libc::getauxval(libc::AT_PHDR) as *const Elf64_Phdr;
             std::slice::from_raw_parts(at, libc::getauxval(libc::AT_PHNUM) as usize)
         };
-        let header = |kind: u32| program.segments(kind).next();
-        let own = header(libc::PT_PHDR).ok_or("the test program has no header that states its address")?;
+        let header = |kind| program.segments(kind).next();
+        let own = header(elf::PT_PHDR).ok_or("the test program has no header that states its address")?;
         let base = headers.as_ptr().addr() - own.address;
         let range = |h: &FileSegment| base + h.address..base + h.end();
 
-        let loaded = || program.segments(libc::PT_LOAD);
+        let loaded = || program.segments(elf::PT_LOAD);
         let is_written = |h: &&FileSegment| h.protection & libc::PROT_WRITE != 0;
         let pages = |h: &FileSegment| page_start(range(h).start)..page_end(range(h).end);
         let end = loaded().map(|h| pages(h).end).max().unwrap_or(0);
         let written = loaded().filter(is_written).map(|h| pages(h).start).min().unwrap_or(end);
-        let constants = header(libc::PT_GNU_RELRO)
+        let constants = header(elf::PT_GNU_RELRO)
             .map_or(written..written, |h| page_start(range(h).start)..page_start(range(h).end));
         let segments: Vec<Segment> = loaded()
             .filter(|h| !is_written(h))
@@ -112,14 +108,14 @@ impl Executable {
             thread_locals: 0,
             constructors: vec![],
             counters: base + counters.start..base + counters.end,
-            frames: header(libc::PT_GNU_EH_FRAME).map_or(0, |h| range(h).start),
+            frames: header(elf::PT_GNU_EH_FRAME).map_or(0, |h| range(h).start),
         };
         for h in loaded().filter(is_written) {
             this.read_variables(&program.contents, range(h).start, h.file_len, h.offset as u64)?;
         }
-        header(libc::PT_DYNAMIC).ok_or("the test program is linked statically")?;
+        header(elf::PT_DYNAMIC).ok_or("the test program is linked statically")?;
         this.relocate(&Dynamic { base, entries: program.dynamic().map_err(unreadable)? })?;
-        if let Some(h) = header(libc::PT_TLS) {
+        if let Some(h) = header(elf::PT_TLS) {
             let (begin, end) = (range(h).start, range(h).start + h.file_len);
             let pointers = this.constant_pointers.iter().chain(&this.variable_pointers);
             let within = pointers.filter(|at| (begin..end).contains(at));
@@ -146,21 +142,20 @@ impl Executable {
     fn relocate(&mut self, dynamic: &Dynamic) -> Result<(), String> {
         let (base, symbols) = (dynamic.base, dynamic.address(elf::DT_SYMTAB) as *const Sym64<NE>);
         // The compact table lists words that contain an address of the file.
-        for offset in RelrIterator::<FileHeader64<NE>>::new(NE, dynamic.table(DT_RELR, DT_RELRSZ)) {
+        for offset in RelrIterator::<FileHeader64<NE>>::new(NE, dynamic.table(elf::DT_RELR, elf::DT_RELRSZ)) {
             self.record_pointer(base + offset as usize, None);
         }
         // A program has a hundred thousand entries. In a debug build, the accessors of `object` would triple their time.
         let of_functions = dynamic.table::<[u64; 3]>(elf::DT_JMPREL, elf::DT_PLTRELSZ);
         for &[offset, info, addend] in dynamic.table(elf::DT_RELA, elf::DT_RELASZ).iter().chain(of_functions) {
-            let (at, kind, addend) = (base + offset as usize, info as u32, addend as usize);
+            let (at, kind, addend) = (base + offset as usize, elf::RelocationType(info as u32), addend as usize);
             if kind == R_RELATIVE {
                 self.record_pointer(at, Some(base.wrapping_add(addend)));
                 continue;
             }
             // SAFETY: the dynamic linker has used the same index into the table of symbols, which stays mapped.
             let symbol = unsafe { &*symbols.add((info >> 32) as usize) };
-            let is_own =
-                (1..elf::SHN_LORESERVE).contains(&symbol.st_shndx.get(NE)) && symbol.st_type() != elf::STT_GNU_IFUNC;
+            let is_own = !symbol.st_shndx.get(NE).is_special() && symbol.st_type() != elf::STT_GNU_IFUNC;
             match kind {
                 R_ABS64 | R_GLOB_DAT | R_JUMP_SLOT if is_own => {
                     let addend = if kind == R_ABS64 { addend } else { 0 };
@@ -248,11 +243,11 @@ struct Dynamic {
 
 impl Dynamic {
     /// Returns the value of a tag that is an address.
-    fn address(&self, tag: u32) -> usize {
+    fn address(&self, tag: elf::DynamicTag) -> usize {
         self.base + self.entries.value(tag).unwrap_or(0)
     }
 
-    fn table<T: Pod>(&self, address_tag: u32, size_tag: u32) -> &'static [T] {
+    fn table<T: Pod>(&self, address_tag: elf::DynamicTag, size_tag: elf::DynamicTag) -> &'static [T] {
         let table = self.entries.table(address_tag, size_tag);
         loaded_table(self.base + table.start..self.base + table.end)
     }

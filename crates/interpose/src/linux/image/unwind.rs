@@ -131,6 +131,7 @@ unsafe extern "C" fn _Unwind_SetIP(frame: *mut c_void, to: usize) {
 }
 
 /// Returns whether the program uses the definitions of this file. The call keeps them in the program.
+#[expect(clippy::used_underscore_items, reason = "the names are those of libgcc and glibc")]
 pub(super) fn is_defined_here() -> bool {
     let own = [
         (c"dl_iterate_phdr", dl_iterate_phdr as *const c_void),

@@ -141,5 +141,5 @@ fn assert_keeps_everything(model: DiskModel, steps: &[(i32, u64, usize)]) {
     }
     let before = files_of(&mut disk);
     disk.choose_losses(&[]);
-    assert!(files_after_power_loss(disk) == before);
+    assert_eq!(files_after_power_loss(disk), before);
 }

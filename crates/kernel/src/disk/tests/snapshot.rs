@@ -69,8 +69,8 @@ fn each_restore_draws_new_crash_outcomes() {
         disk.power_loss();
         disk.snapshot()
     };
-    assert!(lost(1) == lost(1));
-    assert!(lost(1) != lost(2));
+    assert_eq!(lost(1), lost(1));
+    assert_ne!(lost(1), lost(2));
 }
 
 #[test]
@@ -96,6 +96,6 @@ fn disks_from_one_stored_snapshot_keep_modes_and_change_independently() {
         disk.power_loss();
         (before, disk.snapshot(), disk.room())
     };
-    assert!(changed(&decoded) == changed(&saved));
+    assert_eq!(changed(&decoded), changed(&saved));
     assert_eq!(decoded, saved);
 }

@@ -31,7 +31,7 @@ use figures::Figures;
 use operator::Operator;
 use round::ROUNDS_A_DAY;
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
+const DAY: Duration = Duration::from_hours(24);
 /// The probability that an installation fails.
 const INSTALL_FAILS: f64 = 0.002;
 

@@ -8,7 +8,7 @@ use super::calendar::Moment;
 use super::figures::p99_ms;
 
 /// Duration from the start of a round to the start of the next one.
-pub(super) const INTERVAL: Duration = Duration::from_secs(1800);
+pub(super) const INTERVAL: Duration = Duration::from_mins(30);
 /// Number of rounds of a day.
 pub(super) const ROUNDS_A_DAY: usize = 48;
 

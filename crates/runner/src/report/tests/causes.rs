@@ -148,7 +148,7 @@ fn fault_is_among_the_causes_of_its_effects() {
 #[test]
 fn causes_round_trip_through_serialization() {
     let all = recorded(2);
-    let back: Recording = postcard::from_bytes(&postcard::to_allocvec(&all).unwrap()).unwrap();
+    let back: Recording = postcard::from_bytes(&postcard::to_vec(&all).unwrap()).unwrap();
     assert_eq!(back, all);
     assert!((0..all.len()).all(|n| back.causes(n).eq(all.causes(n))));
 }

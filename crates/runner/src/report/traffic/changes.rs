@@ -34,7 +34,7 @@ impl Traffic<'_> {
 
     /// Formats one line about a machine.
     pub(super) fn describe_change(&self, verb: &str, message: &Message, when: &str) -> String {
-        let place = message.place.as_ref().map(|place| format!("   {place}")).unwrap_or_default();
+        let place = message.place.as_ref().map_or_default(|place| format!("   {place}"));
         format!("  {verb:<11}  {}  {}   ({when}){place}", self.route(message), self.words(message, &[]))
     }
 

@@ -165,8 +165,7 @@ impl Traffic<'_> {
         messages
             .first()
             .zip(messages.last())
-            .map(|(first, last)| self.messages[*last].at - self.messages[*first].at)
-            .unwrap_or_default()
+            .map_or_default(|(first, last)| self.messages[*last].at - self.messages[*first].at)
     }
 
     /// Returns the messages without the values of a request that directly follow its last steps: the next request on the

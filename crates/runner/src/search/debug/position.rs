@@ -57,7 +57,7 @@ pub(super) fn find(run: &RunOutcome, request: &Request, is_standalone: bool) -> 
     let only = (names.len() == 1).then_some(0);
     let process = asked.or(if at == At::Failure { failed } else { None }).or(events.process(event)).or(only);
     let view = RunView { recording, names };
-    let line = |n: usize| view.event_view(n).map(|event| event.line).unwrap_or_default();
+    let line = |n: usize| view.event_view(n).map_or_default(|event| event.line);
     let text = match (at, failure) {
         (At::Failure, Some(failure)) => describe(failure, moment, process.map(|process| &*names[process as usize])),
         _ => format!("event {event}: {}", line(event).trim_start()),

@@ -63,7 +63,7 @@ impl Diagnosis<'_> {
         drop(limit);
         let (all, minutes) = (recorded.plan.len(), (took * USEFUL_RUNS).as_secs() / 60 + 1);
         let left = config.plan.as_ref().map(Plan::len).filter(|left| *left < all);
-        let shrunk = left.map(|left| format!("shrunk to {left} of {all} faults; ")).unwrap_or_default();
+        let shrunk = left.map_or_default(|left| format!("shrunk to {left} of {all} faults; "));
         let note = format!("{shrunk}a run takes {took:.0?}, so an explanation needs TUMULT_EXPLAIN={minutes}m");
         let warnings = [self.warnings, &[note]].concat();
         Diagnosis { explains: None, replays: Replays::One, warnings: &warnings, ..*self }

@@ -182,7 +182,7 @@ impl Diagnosis<'_> {
                 .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,
-            near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
+            near: explained.near.map_or_default(|near| self.near(near)),
             scope: self.scope(&scope),
             gaps: gaps(coverage, self.determinism.subject),
             note,
@@ -305,7 +305,7 @@ impl Diagnosis<'_> {
         }
         let details = &Details { hints, start_up_hints, why, ..details.clone() };
         let trace = failure.is_reproducible().then_some(case.trace);
-        let files = runs.first().map(|(_, run)| FileHashes::of(&run.executables.files)).unwrap_or_default();
+        let files = runs.first().map_or_default(|(_, run)| FileHashes::of(&run.executables.files));
         let pinnable = runs.first().filter(|_| trace.is_some() && !subject.package.is_empty());
         let situation = pinnable.map(|(_, run)| Situation::of(&case.config, run, &failure));
         let token = Token { trace, files, situation, ..Token::of(&subject.id, &case.config) };
@@ -352,7 +352,7 @@ impl Diagnosis<'_> {
             None
         });
         let page = page.flatten();
-        let open = page.as_deref().map(artifacts::shown).unwrap_or_default();
+        let open = page.as_deref().map_or_default(artifacts::shown);
         let report = FailureText { warnings: &warnings, open: &open, ..text }.report();
         // Under `cargo test`, the message of an assertion keeps its colours.
         let shown = if subject.is_standalone { crate::text::visible } else { crate::secrets::masked };

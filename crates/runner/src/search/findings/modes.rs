@@ -23,7 +23,7 @@ pub static MODES_OF_FILES: OnceLock<fn(&Path) -> Modes> = OnceLock::new();
 /// Returns the failure modes in the directory of an experiment file, or in the executable of a Rust test.
 pub(super) fn beside(subject: &Subject) -> Modes {
     if subject.is_standalone || FAILURE_MODES.is_empty() {
-        return MODES_OF_FILES.get().map(|read| read(&subject.manifest_dir)).unwrap_or_default();
+        return MODES_OF_FILES.get().map_or_default(|read| read(&subject.manifest_dir));
     }
     // The catalogue lacks the states, but only an open failure mode has no test `prevent`.
     let tests = listed_tests().unwrap_or_default();

@@ -28,7 +28,10 @@ impl Isolator {
     /// Returns the time until the cutoff. If it has passed, this unwinds to [`until`](Self::until).
     pub(super) fn time_left(&self) -> Duration {
         let left = self.cutoff().map_or(Duration::MAX, |cutoff| cutoff.saturating_duration_since(Instant::now()));
-        if left.is_zero() { resume_unwind(Box::new(CutOff)) } else { left }
+        if left.is_zero() {
+            resume_unwind(Box::new(CutOff))
+        }
+        left
     }
 
     fn cutoff(&self) -> MutexGuard<'_, Option<Instant>> {

@@ -68,7 +68,7 @@ impl Search {
             self.state.ledger().add(std::mem::take(&mut nearby.ledger));
             // Models have the same runs on all architectures. Unmodified programs, whose runs are isolated, do not.
             let foreign = token.other_architecture().filter(|_| !nearby.has_same_trace && runner.isolator.is_on());
-            let remark = foreign.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+            let remark = foreign.as_ref().map_or_default(|why| format!(" ({why})"));
             let is_missed = caught.is_continue();
             match caught {
                 Break(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config, place))),

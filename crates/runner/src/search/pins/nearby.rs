@@ -95,7 +95,7 @@ impl<'a> Nearby<'a> {
         self.has_same_trace = self.token.trace == Some(first.trace) && changed_workload.is_none();
         self.judge(self.pinned, &first, false)?;
         if self.has_same_trace || !may_vary {
-            self.reached = Some(passed(self.pinned, &first)).filter(|_| first.failure.is_none());
+            self.reached = first.failure.is_none().then(|| passed(self.pinned, &first));
             return Continue(());
         }
         // The changed code may need processes that the failure did not.

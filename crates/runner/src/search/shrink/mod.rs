@@ -320,6 +320,6 @@ fn key_of(config: &SimConfig) -> Vec<u8> {
     let mut key = config.seed.0.to_le_bytes().to_vec();
     key.extend(config.plan.as_ref().map_or_else(String::new, ToString::to_string).into_bytes());
     let decisions = (&config.choices, &config.search.redraws, config.search.keeps_start_up);
-    key.extend(postcard::to_allocvec(&decisions).expect("the value is serializable"));
+    key.extend(postcard::to_vec(&decisions).expect("the value is serializable"));
     key
 }

@@ -260,12 +260,11 @@ impl fmt::Display for Token {
         body.extend(self.seed.0.to_le_bytes());
         let schedule = (self.schedule != Schedule::default()).then(|| self.schedule.to_string().into_bytes());
         let choices =
-            (!self.choices.is_default()).then(|| postcard::to_allocvec(&self.choices).expect("it is serializable"));
+            (!self.choices.is_default()).then(|| postcard::to_vec(&self.choices).expect("it is serializable"));
         let trace = self.trace.map(|trace| trace.bits().to_le_bytes().to_vec());
         let (plan, rate) = (self.plan.clone(), self.rate.map(|times| vec![times]));
         let files = self.files.to_bytes();
-        let redraws =
-            (!self.redraws.is_empty()).then(|| postcard::to_allocvec(&self.redraws).expect("it is serializable"));
+        let redraws = (!self.redraws.is_empty()).then(|| postcard::to_vec(&self.redraws).expect("it is serializable"));
         for (tag, section) in [
             (PLAN, plan),
             (SCHEDULE, schedule),
@@ -277,12 +276,12 @@ impl fmt::Display for Token {
             (REDRAWS, redraws),
             (DISK, self.disk.map(|model| model.to_string().into_bytes())),
             (KEEPS_START_UP, self.keeps_start_up.then(Vec::new)),
-            (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
+            (SITUATION, self.situation.as_ref().map(|it| postcard::to_vec(it).expect("it is serializable"))),
             (REALISM, self.realism.map(|it| it.to_string().into_bytes())),
             (MUST_PASS, self.must_pass.then(Vec::new)),
             (SITE, self.site.as_ref().map(|it| format!("{}{SEPARATOR}{}", it.part, it.work).into_bytes())),
             (FOLLOWS_REWRITE, self.site.as_ref().filter(|it| it.follows_rewrite).map(|_| vec![])),
-            (AUDIT, self.audit.map(|it| postcard::to_allocvec(&it).expect("it is serializable"))),
+            (AUDIT, self.audit.map(|it| postcard::to_vec(&it).expect("it is serializable"))),
             (ARCHITECTURE, (self.architecture != USUAL_ARCHITECTURE).then(|| self.architecture.clone().into_bytes())),
         ] {
             if let Some(bytes) = section {

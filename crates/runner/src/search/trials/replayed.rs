@@ -30,7 +30,7 @@ fn planted_tokens_replay_to_their_failures() {
         let (token, failure) = line.split_once(' ').unwrap();
         // A differing trace is reported on standard error.
         let found = search_of(token).unwrap().run(small);
-        let now = found.failure().map(ToString::to_string).unwrap_or_default();
+        let now = found.failure().map_or_default(ToString::to_string);
         assert_eq!(now.lines().next().unwrap_or_default(), failure, "{token}");
         assert!(found.report().is_none_or(|report| !report.contains("the token was made from")), "{token}");
     }
@@ -76,7 +76,7 @@ fn random_tokens_replay_to_their_traces_in_new_processes() {
 
     let lines: Vec<String> = made
         .iter()
-        .map(|(token, failure)| line(token, &failure.as_ref().map(ToString::to_string).unwrap_or_default()))
+        .map(|(token, failure)| line(token, &failure.as_ref().map_or_default(ToString::to_string)))
         .collect();
     let file = File::new("tokens");
     let alone = lines.iter().take(ALONE).map(std::slice::from_ref);

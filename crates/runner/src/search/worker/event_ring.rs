@@ -49,7 +49,7 @@ impl EventRing {
         }
         entry[0] = kind;
         entry[1..3].copy_from_slice(&((len - HEAD) as u16).to_le_bytes());
-        for (at, word) in entry[3..HEAD].chunks_exact_mut(8).zip(words) {
+        for (at, word) in entry[3..HEAD].as_chunks_mut::<8>().0.iter_mut().zip(words) {
             at.copy_from_slice(&word.to_le_bytes());
         }
         let place = NAMES.end + (self.entries as usize % ENTRIES) * ENTRY;

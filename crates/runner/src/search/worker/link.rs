@@ -53,7 +53,7 @@ pub(super) fn read(from: &mut impl Read, piece: &mut Vec<u8>) -> io::Result<bool
 
 /// Writes a value in a binary form, which takes less time to write, to read and to compile than JSON.
 pub(super) fn send<T: Serialize>(to: &mut impl Write, value: &T) -> io::Result<()> {
-    write(to, &postcard::to_allocvec(value).map_err(invalid)?)
+    write(to, &postcard::to_vec(value).map_err(invalid)?)
 }
 
 /// Parses a value that [`send`] has written.

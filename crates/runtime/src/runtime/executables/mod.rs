@@ -26,7 +26,7 @@ use tumult_kernel::task::TaskId;
 /// Stands for the real processor among the files of a run.
 pub const PROCESSOR: &str = "/proc/cpuinfo";
 /// The time limits of waits that are no polling. A longer one stands for a wait without end.
-pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_secs(10 * 365 * 86_400);
+pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_hours(10 * 365 * 24);
 /// The system calls from which a plain test is a stress test. They take about half a second.
 pub const STRESS_CALLS: u64 = 20_000;
 
@@ -263,7 +263,7 @@ impl Executables {
 
     /// Gives a crash the last output of its process, and returns its index.
     fn insert(&mut self, crash: Crash) -> usize {
-        let mut output = self.output.get_mut(&crash.process).map(std::mem::take).unwrap_or_default();
+        let mut output = self.output.get_mut(&crash.process).map_or_default(std::mem::take);
         output.retain(|(at, _)| *at >= crash.since);
         let equal =
             self.crashes.iter().position(|other| (&other.crash.who, &other.crash.what) == (&crash.who, &crash.what));

@@ -16,7 +16,7 @@ impl Locator {
         let still_waits = |at: &usize| !all[at + 1..].iter().any(|later| self.has_continued(&all[*at], later));
         let depth = |at: &usize| all[*at].iter().filter_map(|frame| self.await_at(frame)).count();
         let chosen = (0..all.len()).filter(still_waits).max_by_key(depth);
-        chosen.map(|at| (Some(stacks[at]), self.awaiting_lines(&all[at]))).unwrap_or_default()
+        chosen.map_or_default(|at| (Some(stacks[at]), self.awaiting_lines(&all[at])))
     }
 
     /// Returns whether a function has left the `.await` of the `earlier` stack, because its future was ready after all.

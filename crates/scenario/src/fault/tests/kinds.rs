@@ -20,7 +20,7 @@ fn every_kind_is_drawn_printed_parsed_and_compiled() {
         let plan = draw(&Profile::none().weight(kind, 1).rule("lose acks").name("db"), &NAMES);
         assert!(!plan.is_empty(), "{kind}");
         assert_eq!(plan.to_string().parse::<Plan>().unwrap(), plan);
-        assert_eq!(postcard::from_bytes::<Plan>(&postcard::to_allocvec(&plan).unwrap()).unwrap(), plan);
+        assert_eq!(postcard::from_bytes::<Plan>(&postcard::to_vec(&plan).unwrap()).unwrap(), plan);
         let json = serde_json::to_string(&plan).unwrap();
         assert_eq!(serde_json::from_str::<Plan>(&json).unwrap(), plan);
         assert!(!json.contains("\"nanos\""), "a duration of `{kind}` lacks `#[serde(with = \"serde_ns\")]`");

@@ -300,7 +300,7 @@ proptest! {
     fn plan_serialization_round_trips(plan in plan()) {
         let json = serde_json::to_string(&plan).unwrap();
         prop_assert_eq!(&serde_json::from_str::<Plan>(&json).unwrap(), &plan);
-        let bytes = postcard::to_allocvec(&plan).unwrap();
+        let bytes = postcard::to_vec(&plan).unwrap();
         prop_assert_eq!(&postcard::from_bytes::<Plan>(&bytes).unwrap(), &plan);
     }
 

@@ -100,7 +100,7 @@ impl Entry {
         fs::rename(&temporary, self.path.with_extension("disk"))?;
         let disk = real_files::stamp(&file.metadata()?);
         let manifest = Manifest { key: self.key.clone(), disk, inputs: inputs.clone() };
-        let mut bytes = postcard::to_allocvec(&manifest).map_err(io::Error::other)?;
+        let mut bytes = postcard::to_vec(&manifest).map_err(io::Error::other)?;
         bytes.extend(checksum(&bytes).to_le_bytes());
         fs::write(&temporary, bytes)?;
         fs::rename(&temporary, self.path.with_extension("inputs"))?;

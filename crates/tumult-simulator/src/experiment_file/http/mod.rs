@@ -111,6 +111,9 @@ impl Tab {
 
 /// Sends one message on a new connection. A reused one could fail for a reason that the file has not caused.
 fn run(request: &Request, message: http::Request<String>, timeout: Duration) -> Result<Response<Body>, Failed> {
+    // It fails only if a provider is installed already.
+    #[expect(deprecated, reason = "the other provider takes minutes to build")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
     let config = ureq::Agent::config_builder()
         .timeout_global(Some(timeout))
         .http_status_as_error(false)

@@ -61,7 +61,7 @@ fn failure_with(fails: fn(u64) -> bool, error: fn(String) -> Error) -> String {
         Ok(Unreliable { orders: Orders(RedisClient::connect(address, timeout)?), fails, error })
     };
     short(Kind::Set).recovery(2 * SECOND).declare(&mut sim, Target::set(redis.addresses(), connect));
-    sim.try_run().err().map(|failure| failure.to_string()).unwrap_or_default()
+    sim.try_run().err().map_or_default(|failure| failure.to_string())
 }
 
 #[test]

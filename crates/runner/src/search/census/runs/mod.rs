@@ -427,7 +427,7 @@ impl<'a> Census<'a> {
 
 /// Returns the variations of a run.
 fn variations(digest: &RunDigest) -> Vec<Variation> {
-    digest.config.as_ref().map(|config| config.choices.variations()).unwrap_or_default()
+    digest.config.as_ref().map_or_default(|config| config.choices.variations())
 }
 
 /// Returns whether the threads of a run can stall.

@@ -29,7 +29,7 @@ pub(super) fn choose<'a>(cases: impl Iterator<Item = &'a mut Case>) {
     for case in cases {
         let Some(Aim { fault, data }) = case.aim.take() else { continue };
         // A start can create hundreds of tables, and each of its cases runs from scratch.
-        let data = Some(data).filter(|_| case.part != Part::Startup);
+        let data = (case.part != Part::Startup).then_some(data);
         case.is_in_first_pass = known.insert((case.part, case.work.clone(), fault, data));
     }
 }

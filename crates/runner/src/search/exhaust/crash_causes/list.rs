@@ -140,11 +140,11 @@ fn entry(search: &Search, (n, count): (usize, usize), failed: &Failed) -> String
         _ => failed.failure.to_string(),
     };
     let token: Token = failed.token.parse().expect("this search has made it");
-    let cause = failed.report.section(Label::Cause).map(|section| section.lines.join("\n")).unwrap_or_default();
+    let cause = failed.report.section(Label::Cause).map_or_default(|section| section.lines.join("\n"));
     let mut short = Report::default();
     short.add(Label::What, &what, "  ");
     short.add(Label::Cause, &relative(&(cause + "\n")), "");
     short.add(Label::Replay, &search.subject.command(&token), "");
-    short.add(Label::Open, &failed.page.as_deref().map(artifacts::shown).unwrap_or_default(), "");
+    short.add(Label::Open, &failed.page.as_deref().map_or_default(artifacts::shown), "");
     format!("cause {n} of {count}\n{short}\n")
 }

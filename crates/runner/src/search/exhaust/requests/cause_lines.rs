@@ -44,7 +44,7 @@ fn describe_fault(outcome: &Outcome, disturbed: &Exchange, run: &RunOutcome) -> 
     // The end of a phase can heal a fault early.
     let lasted = outcome.healed_at.zip(outcome.injected_at).map(|(end, start)| end.saturating_since(start));
     let span = lasted.or(outcome.fault.lasts).map(|it| format!("{} s", it.as_secs_f64()));
-    let during = span.as_ref().map(|span| format!(" for {span}")).unwrap_or_default();
+    let during = span.as_ref().map_or_default(|span| format!(" for {span}"));
     let sender = &run.process_names[disturbed.sender as usize];
     let effect = match what {
         What::Withhold(process) if process == sender => {

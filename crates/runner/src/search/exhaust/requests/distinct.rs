@@ -101,7 +101,7 @@ impl<'a> Requests<'a> {
     /// Returns the shortest pattern of a request that matches the fewest other shapes. It then depends least on their number.
     fn pattern(&self, request: &Request<'_>, moment: Moment) -> Pattern {
         let (exchange, main) = (request.exchange, main_message(request.exchange));
-        let replies = [String::new(), main.map(|_| result(exchange)).unwrap_or_default()]
+        let replies = [String::new(), main.map_or_default(|_| result(exchange))]
             .map(|words| format!("{words} {}", awaited_end(exchange)).trim().to_owned());
         let mut candidates = vec![];
         for count in [WORDS, WORDS_OF_STATEMENT] {
@@ -109,7 +109,7 @@ impl<'a> Requests<'a> {
             for after in [&None, &request.shape.context] {
                 for to in [None, Some(self.name(exchange.receiver))] {
                     candidates.extend(replies.iter().map(|reply| Pattern {
-                        request: main.map(|main| outline(main, count)).unwrap_or_default(),
+                        request: main.map_or_default(|main| outline(main, count)),
                         reply: (moment == Moment::Reply).then(|| reply.clone()),
                         after: after.clone(),
                         to: to.clone(),
@@ -165,7 +165,7 @@ pub(super) fn is_starting(run: &RunOutcome, exchange: &Exchange) -> bool {
 /// Returns the last message of a reply that Postgres sends in pieces. At an earlier piece, it has not committed yet.
 fn awaited_end(exchange: &Exchange) -> String {
     let last = exchange.reply.as_ref().filter(|it| it.writes > 1).and_then(|it| it.parts.last());
-    last.filter(|it| it.meaning == Meaning::Ready).map(|ready| outline(ready, 1)).unwrap_or_default()
+    last.filter(|it| it.meaning == Meaning::Ready).map_or_default(|ready| outline(ready, 1))
 }
 
 /// Describes a request of a run, as in `worker -> db Query COMMIT`.

@@ -40,7 +40,7 @@ pub(super) struct Place {
 
 impl Place {
     pub(super) fn at(requests: &Requests<'_>, request: &Request<'_>, disturbances: Vec<Disturbance>) -> Self {
-        let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
+        let context = request.shape.context.as_ref().map_or_default(|it| format!(", after {it}"));
         let words = describe(requests.run, request.exchange) + &context;
         let (process, request_at) = (request.exchange.sender, Some(request.exchange.sent));
         Self { words, process, request_at, disturbances, follows: None, is_urgent: false, write: None }
@@ -198,7 +198,7 @@ pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> 
                 What::Cancel(process.clone()),
                 None,
             );
-            let line = it.lines.first().map(|line| format!(": {line}")).unwrap_or_default();
+            let line = it.lines.first().map_or_default(|line| format!(": {line}"));
             let disturbances = vec![Disturbance { words: "the future is dropped at", fault }];
             places.push(Place {
                 words: format!("`{}`{line}", it.point),

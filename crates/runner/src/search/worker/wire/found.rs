@@ -145,7 +145,7 @@ mod tests {
             tolerated: Some(2),
             ..Found::nothing()
         };
-        let bytes = postcard::to_allocvec(&FoundWire::of(&found)).unwrap();
+        let bytes = postcard::to_vec(&FoundWire::of(&found)).unwrap();
         let back = postcard::from_bytes::<FoundWire>(&bytes).unwrap().into_found();
         assert_eq!(format!("{back:?}"), format!("{found:?}"));
     }

@@ -156,7 +156,7 @@ mod tests {
             Cause::EarlyCrash { what: text(), advice: text() },
         ] {
             let failure = Failure { cause, at: Time::from_nanos(u64::MAX), process: Some("a".into()) };
-            let bytes = postcard::to_allocvec(&failure).unwrap();
+            let bytes = postcard::to_vec(&failure).unwrap();
             let back: Failure = postcard::from_bytes(&bytes).unwrap();
             assert_eq!(back, failure);
         }

@@ -67,7 +67,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
         surprises, is_triggered: outcome.is_triggered, limits: outcome.limits, listing: outcome.listing,
     };
     link::send(to, &wire)?;
-    let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
+    let recording = recording.map(|recording| postcard::to_vec(&recording).expect("the value is serializable"));
     link::write(to, &recording.unwrap_or_default())
 }
 

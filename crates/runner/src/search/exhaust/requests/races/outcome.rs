@@ -95,7 +95,7 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Answer, Str
     let endings = &record.course.as_ref()?.endings;
     Some([Side::Held, Side::Rival].map(|side| match (&endings[side as usize], &script.party(side).work) {
         (Ending::Reply(reply), _) => {
-            let status = http::status(reply).map(|code| code.to_string()).unwrap_or_default();
+            let status = http::status(reply).map_or_default(|code| code.to_string());
             let text = format!("{status} {} {}", http::redirect(reply), http::body(reply))
                 .split_whitespace()
                 .collect::<Vec<_>>()

@@ -185,7 +185,7 @@ impl Trial<'_> {
         };
         let defect = Defect { machine: Some(run.process_names[machine as usize].clone()), data, ..Defect::new(sign) };
         let fault = run.plan.iter().find(|fault| is_race(fault) && !is_reliable);
-        let trigger = fault.map(|fault| format!(" (`{} {}`)", fault.when, fault.what)).unwrap_or_default();
+        let trigger = fault.map_or_default(|fault| format!(" (`{} {}`)", fault.when, fault.what));
         let what = format!("if {pair} overlap, {what}{trigger}");
         let at = run.listing.races.course.as_ref().map(|course| course.ended_at);
         Anomaly { review: (!is_reliable).then_some(pair), at, ..Anomaly::new(defect, what) }

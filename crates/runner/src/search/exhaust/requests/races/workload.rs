@@ -208,7 +208,7 @@ impl<'a> Workload<'a> {
 }
 
 pub(super) fn words_of(request: &Exchange) -> String {
-    main_message(request).map(|main| outline(main, WORDS)).unwrap_or_default()
+    main_message(request).map_or_default(|main| outline(main, WORDS))
 }
 
 /// Returns a text that is equal for calls that differ only in their values.
