@@ -197,7 +197,7 @@ mod tests {
     Finished `test` profile [optimized] target(s) in 2.17s
 {\"reason\":\"compiler-artifact\"}
 {\"reason\":\"build-finished\",\"success\":true}
-     Running unittests src/lib.rs (target/debug/deps/kv-0123)
+     Running unittests src/lib.rs (target/debug/build/kv/0123/out/kv-0123)
 
 running 3 tests
 test fm_001::prevent ... ok
@@ -228,7 +228,7 @@ test result: ok. 2 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; fini
 
     #[test]
     fn failure_reports_are_shown_and_failed_tests_recorded() {
-        let text = "     Running unittests src/lib.rs (target/debug/deps/kv-0123)
+        let text = "     Running unittests src/lib.rs (target/debug/build/kv/0123/out/kv-0123)
 
 running 2 tests
 test fm_001::prevent ... FAILED

@@ -50,7 +50,7 @@ impl Folder {
         );
         let count = tests.lines().count();
         let harness = format!(
-            "     Running unittests src/lib.rs (target/debug/deps/kv-0123)\n\nrunning {count} tests\n{tests}\n"
+            "     Running unittests src/lib.rs (target/debug/build/kv/0/out/kv-0)\n\nrunning {count} tests\n{tests}\n"
         );
         let mode = "#[failure_mode(id = \"FM_001\", seeds = 1)]\nfn double_add(x: &mut Experiment<'_>) {}\n";
         for (file, text) in [("metadata.json", &*metadata), ("harness", &harness), ("src/lib.rs", mode)] {

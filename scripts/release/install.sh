@@ -45,7 +45,7 @@ if said=$(check_for_glibc 2.37) || [[ $said != *'needs GLIBC_2.37'* ]]; then
 fi
 
 # Cargo sees no changes in its own checkouts, so it would reuse the crates that it has installed from an earlier commit.
-rm -rf "$CARGO_BUILD_BUILD_DIR"/debug/.fingerprint/{cargo-,}tumult-*
+rm -rf "$CARGO_BUILD_BUILD_DIR"/debug/build/{cargo-tumult,tumult-*}/*/fingerprint
 cargo install --quiet --locked --debug --no-default-features --root "$folder" --git "file://$repository" cargo-tumult
 cargo new --quiet --lib user
 cd user

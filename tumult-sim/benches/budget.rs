@@ -2,7 +2,7 @@
 //! prints one line for each workload. Compare figures only within one run of `scripts/bench.sh`.
 //!
 //! A `pingpong` packet needs no allocation, system call or lock. To see where its instructions go, run
-//! `RUNS=1 valgrind --tool=callgrind target/release/deps/budget-… pingpong`.
+//! `RUNS=1 valgrind --tool=callgrind target/release/build/tumult-sim/…/out/budget-… pingpong`.
 
 #![expect(clippy::disallowed_methods, reason = "measures with the machine's clock, and reads its arguments")]
 

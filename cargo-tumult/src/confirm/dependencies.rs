@@ -12,18 +12,12 @@ use cargo_metadata::Message;
 
 use crate::workspace::Workspace;
 
-/// The folders of a profile that have the files of a unit. The fingerprints come first, so that they are never newer
-/// than the other files if cargo builds meanwhile.
-const FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
-
 /// The units of a build whose sources a copy of the workspace shares with the original.
 #[derive(Debug)]
 pub(super) struct Dependencies {
     build_folder: PathBuf,
-    /// The folders of the profiles within it, such as `debug`.
-    profiles: BTreeSet<PathBuf>,
-    /// The hashes that end the names of the units' files.
-    hashes: BTreeSet<String>,
+    /// The folders of the units within it, such as `debug/build/serde/0123456789abcdef`.
+    units: BTreeSet<PathBuf>,
 }
 
 impl Dependencies {
@@ -44,33 +38,19 @@ impl Dependencies {
             }
         }
         let build_folder = workspace.build_folder();
-        let unit = |path: &Path| Some((path.parent()?.parent()?.to_owned(), hash_of(path)?.to_owned()));
         let relative = paths.iter().filter_map(|path| path.as_std_path().strip_prefix(&build_folder).ok());
-        let (profiles, hashes) = relative.filter_map(|path| path.ancestors().find_map(unit)).unzip();
-        Self { build_folder, profiles, hashes }
+        let units = relative.filter_map(|path| path.ancestors().find(|it| it.ends_with("out"))?.parent());
+        Self { units: units.map(Path::to_owned).collect(), build_folder }
     }
 
     /// Copies the files that the build directory `target` lacks, or has from another build.
     pub(super) fn copy_to(&self, target: &Path) -> io::Result<()> {
-        for folder in FOLDERS.iter().flat_map(|name| self.profiles.iter().map(move |profile| profile.join(name))) {
-            let Ok(entries) = fs::read_dir(self.build_folder.join(&folder)) else { continue };
-            let folder = target.join(folder);
-            fs::create_dir_all(&folder)?;
-            for entry in entries {
-                let entry = entry?;
-                if hash_of(&entry.path()).is_some_and(|hash| self.hashes.contains(hash)) {
-                    copy(&entry.path(), &folder.join(entry.file_name()))?;
-                }
-            }
-        }
-        Ok(())
+        // The fingerprints come first, so that they are never newer than the other files if cargo builds meanwhile.
+        let fingerprints = self.units.iter().map(|unit| unit.join("fingerprint"));
+        let parts = self.units.iter().flat_map(|unit| ["out", "run"].map(|part| unit.join(part)));
+        let mut folders = fingerprints.chain(parts).filter(|folder| self.build_folder.join(folder).exists());
+        folders.try_for_each(|folder| copy(&self.build_folder.join(&folder), &target.join(folder)))
     }
-}
-
-/// Returns the hash in a name such as `libserde-0123456789abcdef.rlib`.
-fn hash_of(path: &Path) -> Option<&str> {
-    let (_, hash) = path.file_name()?.to_str()?.split('.').next()?.rsplit_once('-')?;
-    (hash.len() == 16 && hash.bytes().all(|it| it.is_ascii_hexdigit())).then_some(hash)
 }
 
 /// Copies a file or a folder. Files keep their modification times, which cargo compares.

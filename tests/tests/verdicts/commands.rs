@@ -32,7 +32,8 @@ pub(crate) fn run(line: &str, case: Case) -> (bool, String) {
     ] {
         fs::write(folder.join(name), text).unwrap();
     }
-    let commands = std::env::current_exe().unwrap().with_file_name("..");
+    // This test is `build/PACKAGE/HASH/out/NAME` in the folder of the commands.
+    let commands = std::env::current_exe().unwrap().with_file_name("../../../..");
     let mut shell = Command::new("sh");
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("TUMULT_") || name == "CARGO_TARGET_DIR") {
         shell.env_remove(name);

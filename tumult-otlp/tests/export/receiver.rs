@@ -68,9 +68,9 @@ impl Closed {
     }
 }
 
-/// Returns the path of the example, which cargo builds next to the folder of this test's executable.
+/// Returns the path of the example, which cargo builds in the same profile as this test.
 fn program() -> PathBuf {
     let this = std::env::current_exe().unwrap();
-    let folder = this.ancestors().nth(2).expect("it is in deps, in the folder of the profile");
+    let folder = this.ancestors().nth(5).expect("it is build/PACKAGE/HASH/out/NAME in the folder of the profile");
     folder.join("examples/receiver").with_extension(std::env::consts::EXE_EXTENSION)
 }

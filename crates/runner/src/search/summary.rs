@@ -169,12 +169,12 @@ mod tests {
     #[test]
     fn artifacts_default_to_the_target_folder_of_the_build() {
         let out = |exe: &str| output_folder(Some(Path::new(exe)), Path::new("/kv"));
-        assert_eq!(out("/nowhere/target/debug/deps/kv-0123"), Path::new("/nowhere/target/tumult"));
+        assert_eq!(out("/nowhere/target/debug/build/kv/0123/out/kv-0123"), Path::new("/nowhere/target/tumult"));
         assert_eq!(out("/nowhere/kv"), Path::new("/kv/target/tumult"));
         assert_eq!(output_folder(None, Path::new("/kv")), Path::new("/kv/target/tumult"));
         let marked = Folder::new("marked");
         fs::write(marked.0.join("CACHEDIR.TAG"), "").unwrap();
-        let exe = marked.0.join("some-triple/debug/deps/kv-0123");
+        let exe = marked.0.join("some-triple/debug/build/kv/0123/out/kv-0123");
         assert_eq!(output_folder(Some(&exe), Path::new("/kv")), marked.0.join("tumult"));
     }
 }

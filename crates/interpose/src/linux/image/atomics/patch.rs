@@ -79,14 +79,14 @@ mod tests {
     impl Built {
         fn new(test: &str) -> Self {
             let this = Self(std::env::temp_dir().join(format!("tumult-patch-{test}-{}", std::process::id())));
-            fs::create_dir_all(this.0.join("deps")).unwrap();
+            fs::create_dir_all(this.0.join("build")).unwrap();
             fs::write(this.0.join(".cargo-lock"), "").unwrap();
             fs::write(this.program(), "the code").unwrap();
             this
         }
 
         fn program(&self) -> PathBuf {
-            self.0.join("deps/program")
+            self.0.join("build/program")
         }
 
         fn cache(&self) -> Option<Cache> {
