@@ -7,7 +7,7 @@
 #   PATH=$(scripts/setup/servers.sh etcd=trixie):$PATH      the etcd or NATS of this release of Debian; needs scripts/setup/root
 #
 # Everything goes into target/servers, or into the folder that SERVERS_FOLDER names. Packages of Debian are only unpacked
-# there, so no service starts. Python, Node and Java are installed only if the system has none.
+# there, so no service starts. Python and Java are installed only if the system has none.
 # `drivers` is a Python environment with database drivers and pytest. Run it as `$(readlink FOLDER/python-with-drivers)`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -82,7 +82,7 @@ for name in "${@:-${ALL[@]}}"; do
     nginx) from_debian nginx /usr/sbin/nginx ;;
     go) from_conda go-nocgo 1.26.3 go ;;
     python) unless_in_system python3 python 3.11 ;;
-    node) unless_in_system node nodejs 20 ;;
+    node) from_conda nodejs 26.10.0 node ;;
     java) unless_in_system java openjdk 17 javac ;;
     drivers)
       drivers=(asyncpg 0.32.0 pymysql 1.2.4 redis 8.2.1 async-timeout 5.0.1 pytest 9.2.0)
