@@ -55,7 +55,7 @@ pub enum WakerFunction {
 pub enum WakerKind {
     /// A task that tokio has spawned.
     TokioTask,
-    /// The `block_on` of tokio's single-threaded runtime, or an entry of a `JoinSet`.
+    /// The `block_on` of tokio's single-threaded runtime, or before tokio 1.55 an entry of a `JoinSet`.
     TokioShared,
     /// Any other `block_on` of tokio.
     TokioParker,
@@ -64,8 +64,10 @@ pub enum WakerKind {
 }
 
 /// The modules with the functions of tokio's wakers, as both forms of mangling write them.
-const MODULES: [(&CStr, WakerKind); 3] = [
+const MODULES: [(&CStr, WakerKind); 4] = [
     (c"5tokio7runtime4task5waker", WakerKind::TokioTask),
+    (c"5tokio7runtime9scheduler14current_thread", WakerKind::TokioShared),
+    // Before tokio 1.55.
     (c"5tokio4util4wake", WakerKind::TokioShared),
     (c"5tokio7runtime4park", WakerKind::TokioParker),
 ];
