@@ -42,8 +42,8 @@ else
 fi
 
 oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
-if rustup toolchain list 2>/dev/null | grep --quiet "^$oldest"; then
-  rustc=$(rustup which --toolchain "$oldest" rustc)
+if toolchain=$(rustup toolchain list 2>/dev/null | grep --max-count=1 --only-matching "^${oldest}[.-][^ ]*"); then
+  rustc=$(rustup which --toolchain "$toolchain" rustc)
 else
   rustc=$(scripts/setup/conda.sh rust "$oldest")/rustc
 fi

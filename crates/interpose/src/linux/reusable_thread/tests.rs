@@ -125,6 +125,6 @@ fn owner_can_wait_for_a_limited_time() {
     reusable.run("any".into(), &mut step, &|has_ended| {
         let is_early = has_ended(Duration::from_millis(1));
         tell.send(()).unwrap();
-        assert!(!is_early && has_ended(Duration::from_secs(600)));
+        assert!(!is_early && has_ended(Duration::from_mins(10)));
     });
 }

@@ -41,14 +41,14 @@ async fn write_records(log: Log) {
 #[test]
 fn disk_faults_take_effect_when_they_affect_an_operation() {
     let faults = [
-        ("disk-read-errors a 1", "uncategorized error"),
-        ("disk-write-errors a 1", "uncategorized error"),
-        ("disk-sync-errors a 1", "uncategorized error"),
+        ("disk-read-errors a 1", "input/output error"),
+        ("disk-write-errors a 1", "input/output error"),
+        ("disk-sync-errors a 1", "input/output error"),
         ("disk-full a 50B", "no storage space"),
         ("disk-slow a 900ms", "100 bytes"),
         ("disk-stall a", "100 bytes"),
-        ("disk-sync-drops a 1", "uncategorized error"),
-        ("disk-sync-reverts a 1", "uncategorized error"),
+        ("disk-sync-drops a 1", "input/output error"),
+        ("disk-sync-reverts a 1", "input/output error"),
         ("disk-read-only a", "read-only filesystem"),
         ("disk-iops a 5", "100 bytes"),
         ("disk-bandwidth a 1KiB", "100 bytes"),
@@ -58,7 +58,7 @@ fn disk_faults_take_effect_when_they_affect_an_operation() {
         ("disk-stale-reads a 1", "100 bytes"),
         ("disk-lost-writes a 1", "100 bytes"),
         ("disk-misdirected-writes a 1", "100 bytes"),
-        ("descriptor-limit a 0", "uncategorized error"),
+        ("descriptor-limit a 0", "too many open files"),
     ];
     for (fault, went) in faults {
         let plan = format!("f1 at 1s {fault} for 1s");
