@@ -60,6 +60,7 @@ pub(super) struct Declared {
     pub(super) hypotheses: Vec<Hypothesis>,
     pub(super) baseline: Duration,
     pub(super) during: Duration,
+    pub(super) post_length: Duration,
     pub(super) warmup: u32,
     pub(super) rules: BaselineRules,
     pub(super) post: PostRules,
@@ -196,7 +197,7 @@ impl Experiment<'_> {
 
     /// Sets the duration of BASELINE, and of POST. Default: 10 s.
     pub fn baseline(&mut self, duration: Duration) -> &mut Self {
-        self.declared.baseline = duration;
+        (self.declared.baseline, self.declared.post_length) = (duration, duration);
         self
     }
 
@@ -359,6 +360,9 @@ pub trait ExperimentInternals<'a> {
     /// until all their readings are known, so `source` must bound that time.
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis;
 
+    /// Limits the duration of BASELINE, but not that of POST.
+    fn limit_baseline(&mut self, limit: Duration);
+
     /// Whether a recovery was declared.
     fn has_recovery(&self) -> bool;
 
@@ -388,6 +392,7 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
             hypotheses: vec![],
             baseline: Duration::from_secs(10),
             during: Duration::from_secs(30),
+            post_length: Duration::from_secs(10),
             warmup: 0,
             rules: BaselineRules::default(),
             post: PostRules::default(),
@@ -406,6 +411,10 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
         self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
         self.declared.hypotheses.last_mut().expect("just pushed")
+    }
+
+    fn limit_baseline(&mut self, limit: Duration) {
+        self.declared.baseline = self.declared.baseline.min(limit);
     }
 
     fn let_run_replace_phases(&mut self) {

@@ -84,7 +84,7 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
         x.role == Role::Plain && journal.estimate.as_ref().is_some_and(|it| it.expected_recovery_s.is_some());
     let target = x.declared.recovery_target_s.filter(|_| x.requires_health);
     let obligation = if target.is_some() { Obligation::RecoveryTime } else { Obligation::EstimatedRecovery };
-    let Some(target) = target.or(is_estimated.then_some(x.declared.baseline.as_secs_f64())) else { return };
+    let Some(target) = target.or(is_estimated.then_some(x.declared.post_length.as_secs_f64())) else { return };
     for ((Sampled { probe, series, .. }, usual), result) in
         x.declared.probes.iter().zip(&baseline.probes).zip(&post.probes)
     {
@@ -131,7 +131,7 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
 fn record_availability(x: &Experiment<'_>, Sampled { probe, series, .. }: &Sampled, usual: Option<f64>, ended: Time) {
     const SHARE_MIN: f64 = 0.75;
     let Some(usual) = usual.filter(|_| matches!(probe.method, Method::Availability { .. })) else { return };
-    let late = series.iter().filter(|(at, _)| *at > ended + x.declared.baseline / 2);
+    let late = series.iter().filter(|(at, _)| *at > ended + x.declared.post_length / 2);
     let late: Vec<f64> = late.filter_map(|(_, value)| value).collect();
     // A system that has only just recovered is back for the last quarter.
     let means = [&late[..], &late[late.len() / 2..]].into_iter().filter_map(statistics::mean);

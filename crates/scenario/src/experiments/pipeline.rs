@@ -97,7 +97,7 @@ fn flaw(x: &Experiment<'_>) -> Option<String> {
 /// Returns why the experiment cannot run, if it is too long for virtual time or for the memory of its samples.
 fn length_flaw(declared: &Declared) -> Option<String> {
     let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
-    let phases = [slowest.saturating_mul(declared.warmup), declared.baseline, declared.during, declared.baseline];
+    let phases = [slowest.saturating_mul(declared.warmup), declared.baseline, declared.during, declared.post_length];
     let length = phases.into_iter().fold(Duration::ZERO, Duration::saturating_add);
     if length > LENGTH_MAX {
         return Some(format!(
@@ -231,7 +231,7 @@ impl Pipeline<'_, '_> {
     }
 
     fn post(&mut self, epilogue: impl FnOnce(&mut Sim)) {
-        self.times.end = self.times.rollback + self.x.declared.baseline;
+        self.times.end = self.times.rollback + self.x.declared.post_length;
         if let Some(record) = self.recover() {
             self.facts.action_failed |= record.error.is_some();
             self.x.outside_any_process(|| logging::action_failed("recovery", &record));
@@ -241,11 +241,11 @@ impl Pipeline<'_, '_> {
         self.x.heal_faults();
         // A process that is still shutting down cannot recover yet, so its time to recover counts from its restart.
         while self.x.is_lifting_faults() && self.sample_until(self.x.now() + Duration::from_millis(100)) {
-            (self.times.rollback, self.times.end) = (self.x.now(), self.x.now() + self.x.declared.baseline);
+            (self.times.rollback, self.times.end) = (self.x.now(), self.x.now() + self.x.declared.post_length);
         }
         // The pauses between the attempts of a new release are tumult's own, so its recovery counts from their end.
         while self.x.is_interrupted() && self.sample_until(self.x.now() + Duration::from_secs(1)) {
-            self.times.end = self.x.now() + self.x.declared.baseline;
+            self.times.end = self.x.now() + self.x.declared.post_length;
         }
         self.times.end = self.times.end.max(self.x.now());
         self.sample_until(self.times.end);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tumult_base::Key;
 use tumult_base::judge::Obligation;
-use tumult_scenario::experiments::run_with_epilogue;
+use tumult_scenario::experiments::{ExperimentInternals as _, run_with_epilogue};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
@@ -16,8 +16,11 @@ use super::hypothesis::{FirstViolation, Judge};
 use super::results::{Recent, Results};
 use super::surprises::{self, AS_PLANNED};
 use super::system::{self, planned_faults};
-use super::values::Span;
 use super::{audit, client, compose, consistency, read_back};
+
+/// The passes that precede the faults unless a file needs a baseline. Each run of a search repeats them. The first one may
+/// take other paths, and both leave data that a fault can destroy.
+const EARLIER_PASSES: u32 = 2;
 
 /// Declares and runs the experiment. The run fails if a hypothesis or a `verify` does not hold, or at a
 /// surprise.
@@ -25,9 +28,9 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     describe(x, definition);
     let outage = definition.random_faults.as_ref().and_then(|random| random.draw_outage(definition, x.seed()));
     // A system that backs off exponentially may need as long to recover as the outage has lasted.
-    let during = Span(definition.phases.during.0 + 2 * outage.as_ref().and_then(|it| it.lasts).unwrap_or_default());
-    let durations = Phases { during, ..definition.phases };
-    let (length, post) = (set_phases(x, definition, durations), durations.baseline.0);
+    let mut durations = definition.phases;
+    durations.during.0 += 2 * outage.as_ref().and_then(|it| it.lasts).unwrap_or_default();
+    let (length, post) = (set_phases(x, definition, durations), durations.baseline());
     let servers = system::declare(x, definition, file);
     surprises::forbid_early_crashes(x, definition);
     let others = consistency::declare(x, definition, &servers, Some(length));
@@ -150,16 +153,20 @@ fn estimate(declared: &definition::Estimate) -> Estimate {
     declared.rationale.iter().fold(estimate, Estimate::because)
 }
 
-/// Sets the durations of the phases, and returns their sum. The warm-up consists of whole samples.
+/// Sets the durations of the phases, and returns a time within which they end. The warm-up consists of whole samples.
 fn set_phases(x: &mut Experiment<'_>, definition: &Definition, phases: Phases) -> Duration {
     let slowest = definition.clients().map(|(_, client)| client.every.0).max();
-    let samples = slowest.map_or(0, |every| phases.warmup.0.as_nanos().div_ceil(every.as_nanos()) as u32);
-    x.warmup(samples);
-    x.baseline(phases.baseline.0).during(phases.during.0);
+    let samples = slowest.map_or(0, |every| phases.warmup().as_nanos().div_ceil(every.as_nanos()) as u32);
+    x.baseline(phases.baseline()).during(phases.during.0);
+    if let Some(every) = slowest.filter(|_| !definition.needs_baseline()) {
+        x.limit_baseline(EARLIER_PASSES * every);
+    } else {
+        x.warmup(samples);
+    }
     if let Some(target) = phases.recovery_target {
         x.recovery_target(target.0);
     }
-    samples * slowest.unwrap_or_default() + 2 * phases.baseline.0 + phases.during.0
+    samples * slowest.unwrap_or_default() + 2 * phases.baseline() + phases.during.0
 }
 
 /// Declares the process of a client, its probes and its invariant.

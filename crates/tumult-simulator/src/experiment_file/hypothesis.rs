@@ -59,7 +59,7 @@ impl Judge {
 
     /// Returns the requests that the check at `end` judges, in a phase with its start. `None` while one of them waits.
     fn requests<'a>(&self, results: &'a Results, (phase, start): (Phase, Time), end: Time) -> Option<Recent<'a>> {
-        let (every, during, baseline) = (results.client.every.0, self.durations.during.0, self.durations.baseline.0);
+        let (every, during, baseline) = (results.client.every.0, self.durations.during.0, self.durations.baseline());
         // A client that runs ends each request within `baseline`.
         if time::now() > end + during + 2 * baseline {
             return Some(Recent::default());

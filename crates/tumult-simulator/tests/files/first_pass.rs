@@ -66,3 +66,19 @@ fn attributes_of_a_removed_file_are_no_crash_points() {
     let usual = points("");
     assert!(points("heartbeat removed") == usual && points("heartbeat") > usual);
 }
+
+#[test]
+fn faults_begin_after_two_passes_unless_the_file_needs_a_baseline() {
+    let file = |options, phases| changed(&notes(options), "warmup = '0s', baseline = '3s', ", phases);
+    let seconds = |text: &str| {
+        let journal = search(text, &BRIEFLY).journal(1);
+        [0, 2].map(|n| (journal.phases[n].ended_at_ns - journal.phases[n].started_at_ns) / 1_000_000_000)
+    };
+    assert_eq!(seconds(&file("", "")), [2, 10]);
+    assert_eq!(seconds(&file("", "warmup = '5s', ")), [15, 10]);
+    let checked = file("", "") + "[[hypotheses]]\ntitle = 'it works'\nof = 'user'\nwhen = ['before']\nmin = 1\n";
+    assert_eq!(seconds(&checked), [15, 10]);
+
+    search(&file("unsynced", ""), &[("TUMULT_FAIL_FAST", "1")]).assert_finding("LOST_EFFECT", "power-");
+    assert_clean(&search(&file("", ""), &[]));
+}

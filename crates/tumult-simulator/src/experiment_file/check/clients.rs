@@ -23,9 +23,9 @@ pub(super) fn client(key: &str, client: &Client, definition: &Definition) -> Res
     let key_of = |name: &str| format!("{key}.{name}");
     is_positive(every, key_of("every"))?;
     let reason = "the interval is longer than `phases.baseline`, which would have no request; shorten it";
-    require(every <= phases.baseline.0, key_of("every"), reason)?;
+    require(every <= phases.baseline(), key_of("every"), reason)?;
     let outage = definition.random_faults.as_ref().and_then(|it| it.long_outage).map_or(Duration::ZERO, |it| it.0);
-    let length = phases.warmup.0 + 2 * (phases.baseline.0 + outage) + phases.during.0;
+    let length = phases.warmup() + 2 * (phases.baseline() + outage) + phases.during.0;
     let reason = format!("a run would have more than {REQUESTS_MAX} requests; choose a longer interval");
     require(length.as_nanos() / every.as_nanos() <= REQUESTS_MAX, key_of("every"), reason)?;
     let longest = client.request.0.iter().map(Request::longest).fold(Duration::ZERO, Duration::saturating_add);
@@ -36,7 +36,7 @@ pub(super) fn client(key: &str, client: &Client, definition: &Definition) -> Res
     let reason = "the attempts can take longer than `phases.baseline`, so a hang could go unnoticed; shorten \
                   `timeout`, make fewer `attempts`, or lengthen the phase";
     for (key, step) in client.request.keys(key).into_iter().zip(&client.request.0) {
-        require(step.longest() <= phases.baseline.0, format!("{key}.timeout"), reason)?;
+        require(step.longest() <= phases.baseline(), format!("{key}.timeout"), reason)?;
     }
     files(key, &client.files)?;
     let is_used = client.headers.is_empty() || client.requests().any(|request| request.http.is_some());

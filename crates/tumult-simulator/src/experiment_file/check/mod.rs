@@ -43,7 +43,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
     let count = definition.faults.len();
     let reason = format!("there are {count} faults: expected at most {FAULTS_MAX}; divide them among several files");
     require(count <= FAULTS_MAX, "faults", reason)?;
-    is_positive(definition.phases.baseline.0, "phases.baseline")?;
+    is_positive(definition.phases.baseline(), "phases.baseline")?;
     is_positive(definition.phases.during.0, "phases.during")?;
     definition.estimate.as_ref().map_or(Ok(()), estimate)?;
     keyed("servers", &definition.servers).try_for_each(|(key, it)| it.check(&key))?;
@@ -330,7 +330,7 @@ fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Re
     is_positive(over.0, key_of("over"))?;
     let reason = "only the latest value is checked; remove this key";
     require(*measure != Measure::Value, key_of("over"), reason)?;
-    let (baseline, during) = (definition.phases.baseline.0, definition.phases.during.0);
+    let (baseline, during) = (definition.phases.baseline(), definition.phases.during.0);
     let available = if when.iter().all(|when| *when == When::After) { 2 * baseline + during } else { baseline };
     let reason = format!("the first check would overlap the warm-up; choose at most {available:?}");
     require(over.0 <= available, key_of("over"), reason)

@@ -231,6 +231,11 @@ impl Definition {
             || has_labels
     }
 
+    /// Returns whether anything needs the time before DURING. The built-in checks compare with runs of their own.
+    pub(super) fn needs_baseline(&self) -> bool {
+        self.has_checks() || self.phases.warmup.or(self.phases.baseline).is_some()
+    }
+
     /// Returns the time within which faults begin: DURING, or else the longest ready workload.
     pub(super) fn time_for_faults(&self) -> Duration {
         let longest = self.consistency.iter().map(Consistency::own_duration).max();
@@ -272,9 +277,10 @@ pub(super) struct Requirement {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Phases {
     /// The warm-up time before BASELINE, during which replies are not checked. Default: 5 s.
-    pub(super) warmup: Span,
-    /// The duration of BASELINE, and of POST. Default: 10 s.
-    pub(super) baseline: Span,
+    warmup: Option<Span>,
+    /// The duration of BASELINE, and of POST. Default: 10 s. If a file has no checks, and neither this key nor `warmup`,
+    /// DURING begins after two passes of its slowest client.
+    baseline: Option<Span>,
     /// The duration of DURING. Default: 30 s.
     pub(super) during: Span,
     /// The target recovery time, used for the score. Default: the estimated recovery time.
@@ -283,8 +289,17 @@ pub(super) struct Phases {
 
 impl Default for Phases {
     fn default() -> Self {
-        let [warmup, baseline, during] = [5, 10, 30].map(|s| Span(Duration::from_secs(s)));
-        Self { warmup, baseline, during, recovery_target: None }
+        Self { warmup: None, baseline: None, during: Span(Duration::from_secs(30)), recovery_target: None }
+    }
+}
+
+impl Phases {
+    pub(super) fn warmup(&self) -> Duration {
+        self.warmup.map_or(Duration::from_secs(5), |span| span.0)
+    }
+
+    pub(super) fn baseline(&self) -> Duration {
+        self.baseline.map_or(Duration::from_secs(10), |span| span.0)
     }
 }
 
