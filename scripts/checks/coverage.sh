@@ -2,21 +2,31 @@
 # Tests that coverage reports contain the code that only simulated programs run.
 #
 # The script builds one test as `cargo llvm-cov` does, and reads its profiles with LLVM's tools: those of rustup's
-# component `llvm-tools`, or else those of conda-forge.
+# component `llvm-tools`, or else those of Debian sid, which requires root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/common/shell.sh
 
-tools=$(rustc --print target-libdir)/../bin
-[ -x "$tools/llvm-cov" ] || tools=$(scripts/setup/conda.sh llvm-tools 22.1.2)
+# Runs a tool of the compiler's version of LLVM. Others may not know its format of profiles.
+llvm() {
+  local own version
+  own=$(rustc --print target-libdir)/../bin/llvm-$1
+  version=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
+  if [ -x "$own" ]; then
+    "$own" "${@:2}"
+  else
+    ROOT_PACKAGES=llvm-$version ROOT_SHARES=$profiles:${program%/*} scripts/setup/root sid "llvm-$1-$version" "${@:2}"
+  fi
+}
+
 profiles=$(mktemp -d)
 trap 'rm -rf "$profiles"' EXIT
 
 program=$(cargo rustc --quiet --message-format=json --package tumult-tests --test isolation -- -C instrument-coverage |
   executable_of isolation)
 (cd tests && TUMULT_CHECK=off LLVM_PROFILE_FILE=$profiles/%p-%m.profraw "$program" --quiet programs_whose_coverage)
-"$tools/llvm-profdata" merge --sparse "$profiles"/*.profraw --output "$profiles/merged"
-"$tools/llvm-cov" export --format=lcov --instr-profile "$profiles/merged" "$program" >"$profiles/report"
+llvm profdata merge --sparse "$profiles"/*.profraw --output "$profiles/merged"
+llvm cov export --format=lcov --instr-profile "$profiles/merged" "$program" >"$profiles/report"
 
 # Checks how often a function of the test ran.
 ran() {
