@@ -168,7 +168,7 @@ impl Client {
             request = request.header("content-encoding", "gzip");
         }
         for (name, value) in &self.settings.headers {
-            request = request.header(name, value);
+            request = request.header(name, value.as_bytes());
         }
         let mut answer = request.send(&body[..]).map_err(unreachable)?;
         let status = answer.status();

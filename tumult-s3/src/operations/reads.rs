@@ -73,7 +73,7 @@ fn read<T>(
     for name in OVERRIDABLE_HEADERS {
         if let Some(value) = parameter(&request.uri, &format!("response-{name}")) {
             let invalid = |_| s3_error!(InvalidArgument, "Invalid `response-{name}`: expected the value of a header.");
-            headers.insert(name, HeaderValue::try_from(&*value).map_err(invalid)?);
+            headers.insert(name, HeaderValue::from_bytes(value.as_bytes()).map_err(invalid)?);
         }
     }
     if part_number.is_some() && !object.part_sizes.is_empty() {

@@ -50,7 +50,7 @@ pub(super) fn client(key: &str, client: &Client, definition: &Definition) -> Res
 /// Checks the headers of a client at their own key, before its requests repeat their mistakes.
 fn shared_headers(key: &str, client: &Client) -> Result<(), Problem> {
     for (name, value) in &client.headers {
-        let is_valid = name.parse::<HeaderName>().is_ok() && value.parse::<HeaderValue>().is_ok();
+        let is_valid = name.parse::<HeaderName>().is_ok() && HeaderValue::from_bytes(value.as_bytes()).is_ok();
         let reason = format!("invalid header `{name}`: remove colons, spaces and line breaks from it");
         require(is_valid, format!("{key}.headers"), reason)?;
     }

@@ -90,7 +90,7 @@ impl Jar {
         let kept: Vec<String> = kept.map(|cookie| format!("{}={}", cookie.name(), cookie.value())).collect();
         if !kept.is_empty() {
             let line = own.into_iter().chain(kept).collect::<Vec<_>>().join("; ");
-            headers.insert(COOKIE, HeaderValue::try_from(line).expect("each part comes from a header"));
+            headers.insert(COOKIE, HeaderValue::from_bytes(line.as_bytes()).expect("each part comes from a header"));
         }
         by_hand
     }
@@ -98,4 +98,20 @@ impl Jar {
 
 fn are_same(one: &Cookie<'_>, other: &Cookie<'_>) -> bool {
     one.name() == other.name() && *one.path == *other.path && one.domain.as_cow() == other.domain.as_cow()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cookie_beyond_ascii_is_sent_back() {
+        let (url, mut jar, mut request) = (Url::parse("http://web/").unwrap(), Jar::default(), HeaderMap::new());
+        let response = HeaderMap::from_iter([(SET_COOKIE, HeaderValue::from_bytes("name=Zoë".as_bytes()).unwrap())]);
+        for cookie in received(&response, &url, &ByHand::Names(vec![])) {
+            jar.put(cookie);
+        }
+        jar.add_to(&mut request, &url);
+        assert_eq!(request[COOKIE].as_bytes(), "name=Zoë".as_bytes());
+    }
 }

@@ -74,7 +74,7 @@ fn fill(request: &Request, values: Placeholders<'_>) -> Result<http::Request<Str
     // A script that copies a cookie into a header also omits the header until the server has set the cookie.
     for (name, value) in request.headers.iter().filter(|(_, value)| missing_cookie(value, values).is_none()) {
         let value = values.encode(value, Place::Header).map_err(|failed| ("headers", failed))?;
-        let header = name.parse::<HeaderName>().ok().zip(value.parse().ok());
+        let header = name.parse::<HeaderName>().ok().zip(HeaderValue::from_bytes(value.as_bytes()).ok());
         let invalid =
             || ("headers", format!("invalid header `{name}`: remove colons, spaces and line breaks from it").into());
         let (name, value) = header.ok_or_else(invalid)?;
