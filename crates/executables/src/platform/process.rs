@@ -1,6 +1,6 @@
 //! A process of an executable, as the handlers of system calls see it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::fmt::Write as _;
 use std::fs::File;
@@ -32,11 +32,13 @@ pub(crate) type Finished = Rc<dyn Fn(ExitStatus)>;
 pub(crate) struct Process {
     image: RefCell<Rc<Image>>,
     finished: Option<Finished>,
+    /// The ticks for which its threads have computed; `None` once one of them has spun.
+    pub(crate) ticks_without_spin: Cell<Option<usize>>,
 }
 
 impl Process {
     pub(crate) fn new(image: Rc<Image>, finished: Option<Finished>) -> Rc<Self> {
-        Rc::new(Self { image: RefCell::new(image), finished })
+        Rc::new(Self { image: RefCell::new(image), finished, ticks_without_spin: Cell::new(Some(0)) })
     }
 
     pub(crate) fn image(&self) -> Rc<Image> {

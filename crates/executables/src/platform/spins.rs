@@ -61,7 +61,11 @@ impl Thread {
 
     /// Checks now and then whether a thread that has computed for `ticks` is spinning. If it is, it is left at a fixed place.
     pub(crate) fn is_spinning(&self, ticks: usize, spin: &mut Spin) -> io::Result<bool> {
-        let is_due = ticks > 0 && ticks.is_multiple_of(ticks.next_power_of_two().min(CHECK_INTERVAL_MAX));
+        // Checks would double the time of each short computation. Most programs never spin, so theirs count as a single one.
+        let total = self.process.ticks_without_spin.get();
+        self.process.ticks_without_spin.set(total.map(|total| total + usize::from(ticks > 0)));
+        let count = total.map_or(ticks, |total| total + 1);
+        let is_due = ticks > 0 && count.is_multiple_of(count.next_power_of_two().min(CHECK_INTERVAL_MAX));
         let steps = if self.proxy.threads() > 1 { STEPS_PER_TICK } else { STEPS_PER_TICK_ALONE };
         let len_max = ROUND_LEN_MAX.min(ticks * steps);
         // Most computations fail the first test, which needs no copy of the memory.
@@ -94,6 +98,7 @@ impl Thread {
             self.step()?;
         }
         self.update(|registers| registers.eflags &= !RESUME_FLAG);
+        self.process.ticks_without_spin.set(None);
         spin.round = [&round[start..], &round[..start]].concat();
         Ok(self.state() == *fixed)
     }
