@@ -1,6 +1,7 @@
 //! Searches the references of a history for the one that is nearest to its run.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use crate::guess::guesses;
 use crate::mismatch::{Mismatch, mismatches};
@@ -73,14 +74,21 @@ pub(crate) struct Nearest {
 pub(crate) fn find(run: &View, history: &History, noise: &Noise, references: References<'_>) -> Option<Nearest> {
     let view_of = |extents: &[Extent]| references(&history.schedule(extents, false)).map(|run| noise.view(&run));
     let [none, all] = [Extent::Nothing, Extent::Whole].map(|extent| vec![extent; history.doubts.len()]);
-    let mut tried = vec![none.clone()];
-    let least = view_of(&none);
-    if least.as_ref().is_some_and(|view| mismatches(run, view, &[]).is_empty()) {
-        let candidate = Candidate { extents: none, view: least?, mismatches: vec![] };
-        return Some(Nearest { candidate, bounds: None, is_certain: true });
+    // The first cases of a search disturb one write after its commit. Most steps of a longer outage have no effect.
+    let mut tried =
+        if history.doubts.len() == 1 { vec![all.clone(), none.clone()] } else { vec![none.clone(), all.clone()] };
+    tried.dedup();
+    let mut views = BTreeMap::new();
+    for extents in &tried {
+        match view_of(extents) {
+            Some(view) if mismatches(run, &view, &[]).is_empty() => {
+                let candidate = Candidate { extents: extents.clone(), view, mismatches: vec![] };
+                return Some(Nearest { candidate, bounds: None, is_certain: true });
+            }
+            view => views.extend(view.map(|view| (extents.clone(), view))),
+        }
     }
-    tried.extend((all != none).then(|| all.clone()));
-    let most = if all == none { least.clone() } else { view_of(&all) };
+    let [least, most] = [&none, &all].map(|extents| views.get(extents).cloned());
     let known: Vec<&View> = least.iter().chain(&most).collect();
     let candidate = |extents: &[Extent], view: View| Candidate {
         mismatches: mismatches(run, &view, &known),
