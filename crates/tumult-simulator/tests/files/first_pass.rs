@@ -38,7 +38,8 @@ fn each_write_of_concurrent_flows_races_with_its_copy() {
     let other = "{ name = 'visitor', request = [{ http = 'http://web:8000/register/{n}', method = 'POST' }] }";
     let ran = search(&changed(&text, "workload = [", &format!("workload = [{other}, ")), &BRIEFLY);
     let copies = ["POST /order/", "POST /register/"].map(|work| first_pass(&ran, "races", work));
-    assert_eq!(copies, [1, 1], "{}", findings(&ran));
+    // Both are held at their write and at their commit, and the second also at its read.
+    assert_eq!(copies, [2, 3], "{}", findings(&ran));
 }
 
 #[test]

@@ -31,6 +31,7 @@ use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
+use footprint::Footprint;
 use lines::describe_pair;
 pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
@@ -84,7 +85,9 @@ impl Search {
         // The serial orders take the place of the undisturbed run.
         let mut config = survey.config.clone();
         config.search.audit = None;
-        let (config, gaps) = take_turns(runner, &config);
+        // The audit of an undisturbed run adds no request to recorded flows.
+        let (config, gaps) =
+            if flows.is_empty() { take_turns(runner, &config) } else { take_turns_of(survey.run, config) };
         let first = runner.run_one(&config, false, Padding::NONE);
         if let Some(failure) = &first.failure {
             let why = || {
@@ -95,7 +98,10 @@ impl Search {
         }
         let case = |race: Race| {
             let work = held_work(survey, &first, &race.script);
-            let aim = race.script.is_symmetric().then(|| Aim { fault: BasicFault::Copy, data: VecSet::new() });
+            let aim = race
+                .script
+                .is_symmetric()
+                .then(|| Aim { fault: BasicFault::Copy, data: held_data(&first, &race.script) });
             let config = race.config(&config, first.executables.ready_at);
             Case::new(Part::Races, work, format!("{} overlap", describe_pair(&race.script)), config).with_aim(aim)
         };
@@ -157,6 +163,13 @@ fn held_work(survey: &Survey<'_>, run: &RunOutcome, script: &Script) -> String {
     survey.work_of(start.sender, Some(counterpart.sent))
 }
 
+/// Names the data that the held call of a race writes.
+fn held_data(run: &RunOutcome, script: &Script) -> VecSet<String> {
+    let Order::Overlap(call, _) = script.order else { return VecSet::new() };
+    let written = Footprint::of(&[call], &run.listing).written.into_iter();
+    written.map(|(server, name)| format!("{server} {}", name.unwrap_or_default())).collect()
+}
+
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.
 fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
     let (later, of_startup, mut races) = (Requests::of(workload.run), Requests::of_startup(workload.run), vec![]);
@@ -213,12 +226,16 @@ fn gaps_of(workload: &Workload<'_>) -> VecSet<String> {
 fn take_turns(runner: &Runner<'_>, config: &SimConfig) -> (SimConfig, Vec<String>) {
     let mut config = config.clone();
     (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(VecSet::new())));
-    let survey = run_plainly(runner, &config);
+    take_turns_of(&run_plainly(runner, &config), config)
+}
+
+/// Does the same for the requests of a `survey` with these settings.
+fn take_turns_of(survey: &RunOutcome, mut config: SimConfig) -> (SimConfig, Vec<String>) {
     let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
     let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));
     config.search.staging = Some(Staging::without_race(usable.into_iter().map(Exchange::route).collect()));
     let gap =
-        |it| format!("requests like `{}` were not copied; send them as HTTP/1.1, without TLS", describe(&survey, it));
+        |it| format!("requests like `{}` were not copied; send them as HTTP/1.1, without TLS", describe(survey, it));
     let others = others.into_iter().filter(|request| !survey.listing.races.readable.contains(&request.receiver));
     (config, others.map(gap).collect())
 }
