@@ -239,6 +239,8 @@ impl Auto<'_> {
                 finding = explained;
                 if let Some(report) = report {
                     self.search.state.announce(format!("finding {}: {}", finding.id, finding.sentence));
+                    // The search may be killed before it prints its list.
+                    self.search.state.announce(format!("REPLAY: {}", finding.replay));
                     self.reports.insert((finding.id.clone(), finding.token.clone()), report);
                 }
             }
