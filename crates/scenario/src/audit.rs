@@ -202,6 +202,8 @@ impl Answer {
 impl Pass {
     /// A flow works if this many passes in a row succeed.
     pub const STREAK: usize = 3;
+    /// A reply within this time is never too slow.
+    pub const FAST: Duration = Duration::from_secs(1);
 
     /// Returns the number of steps that have succeeded.
     pub fn acknowledged(&self) -> usize {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{PlannedFaultInternals as _, Process, Sim};
-use crate::audit::{Audit, Flow, LastState, Observations, Stop, Tolerance};
+use crate::audit::{Audit, Flow, LastState, Observations, Pass, Stop, Tolerance};
 use crate::data::Scope;
 use crate::fault::{Outcome, Profile, When};
 use crate::timing::{Sample, Timing};
@@ -14,6 +14,7 @@ use tumult_oracle::Schedule;
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
 
+type WorksSince = Box<dyn Fn(Time, Duration) -> bool>;
 type Follow = Box<dyn Fn(&Schedule, Option<&Timing>)>;
 
 /// The state of a run that concerns its audit.
@@ -24,10 +25,12 @@ pub struct AuditState {
     pub flows: Vec<Flow>,
     /// The ready-made servers on which the code under test relies.
     pub dependencies: Vec<Process>,
-    /// Returns whether all flows have worked since a time. Only a test without checks of its own has it.
-    pub works_since: Option<Box<dyn Fn(Time) -> bool>>,
+    /// Returns whether all flows have worked since a time, with at most a latency. Only a test without checks of its own has it.
+    pub works_since: Option<WorksSince>,
     /// Hands a schedule and its timing to the clients, if they can follow one.
     pub follow: Option<Follow>,
+    /// A time from the start of these clients in which none of them needs its schedule.
+    pub time_before_passes: Duration,
     /// The data of the servers, once it is read.
     pub last_state: Option<LastState>,
     /// The time from which the clients have waited for the background work.
@@ -88,10 +91,16 @@ impl Sim {
     }
 
     /// Lets the clients of a reference begin their schedule. Returns the time of its last pass; `None` for any other run.
-    pub(crate) fn begin_schedule(&self) -> Option<Time> {
+    pub(crate) fn begin_schedule(&mut self) -> Option<Time> {
+        self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
+        // The clients log in meanwhile, and many servers load their code only once their port is open.
+        let begun = self.now();
+        if self.advance_to(begun + self.audit.time_before_passes) {
+            self.share_unscheduled();
+        }
         let (schedule, follow) = self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
         follow(schedule, self.config.search.timing.as_deref());
-        Some(self.now() + schedule.passes.iter().map(|pass| pass.at).max().unwrap_or_default())
+        Some(begun + schedule.passes.iter().map(|pass| pass.at).max().unwrap_or_default())
     }
 
     /// Reads the data of all servers for the audit.
@@ -101,11 +110,13 @@ impl Sim {
 
     /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search.
     pub(crate) fn can_end_early(&self) -> bool {
-        let is_brief = self.config.search.audit == Some(Audit::Brief) && self.has_searched_fault();
-        self.audit.works_since.as_ref().filter(|_| is_brief).is_some_and(|works_since| {
+        let audit = self.config.search.audit.filter(|_| self.has_searched_fault());
+        audit.zip(self.audit.works_since.as_ref()).is_some_and(|(audit, works_since)| {
+            // A slow flow is a suspicion, which only more of the load can confirm.
+            let latency = if audit == Audit::Brief { Duration::MAX } else { Pass::FAST };
             let faults = self.fault_outcomes();
             faults.iter().all(|it| it.injected_at.is_some() && !it.is_active())
-                && calm_since(&faults).is_some_and(works_since)
+                && calm_since(&faults).is_some_and(|calm| works_since(calm, latency))
         })
     }
 

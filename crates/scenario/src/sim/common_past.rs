@@ -15,6 +15,9 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     if !has_test && of_servers(one)? != of_servers(other)? || one.start_up_faults().ne(other.start_up_faults()) {
         return None;
     }
+    if has_test && unscheduled(one).is_some_and(|one| Some(one) == unscheduled(other)) {
+        return Some(Position::UNSCHEDULED);
+    }
     let branches = [one.choices.branch, other.choices.branch];
     let first_branch =
         branches.iter().flatten().map(|branch| branch.event).min().filter(|_| branches[0] != branches[1]);
@@ -27,6 +30,14 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     let departures = inspections.map(|inspection| inspection.from).chain(scripts.map(|script| script.from));
     let before = departures.map(|from| from.as_nanos().checked_sub(1).map(Time::from_nanos));
     Some(Position { at: before.fold(last_common_time(one, other), Option::min), events, has_test })
+}
+
+/// Returns the settings of a reference without those that only matter once it has its schedule.
+fn unscheduled(config: &SimConfig) -> Option<SimConfig> {
+    let mut search = options(config);
+    search.schedule.take()?;
+    (search.audit, search.timing, search.samples) = (None, None, vec![]);
+    Some(SimConfig { search, ..config.clone() })
 }
 
 /// Returns the settings of a start-up without the test and its inputs, if it shares its servers.
@@ -94,6 +105,7 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 mod tests {
     use super::*;
     use tumult_base::{Branch, Drawn, Redraw, Seed, Variation, VariedChoices as _};
+    use tumult_oracle::{Pass, Schedule};
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
@@ -143,6 +155,20 @@ mod tests {
         assert_eq!(
             others.map(|it| common_past(&of("a", false), &it)),
             [Some(Position::END), Some(Position::SERVERS), None]
+        );
+    }
+
+    #[test]
+    fn references_share_the_time_before_their_schedules() {
+        let reference = |passes: usize, plan: &str| {
+            let mut config = planned(plan);
+            config.search.schedule = Some(Schedule { passes: vec![Pass::default(); passes], is_varied: false }.into());
+            config
+        };
+        let others = [reference(2, ""), reference(2, "t1 at 1s kill a"), planned("")];
+        assert_eq!(
+            others.map(|other| common_past(&reference(1, ""), &other)),
+            [Position::UNSCHEDULED, Position::STARTED, Position::STARTED].map(Some)
         );
     }
 

@@ -87,6 +87,14 @@ impl Sim {
         }
     }
 
+    /// Takes the snapshot before a reference gets its schedule, if that is wanted. A run that continues from it may have another.
+    pub(super) fn share_unscheduled(&mut self) {
+        // The continuation may want one too.
+        while self.config.search.snapshot.is_some() {
+            self.take_snapshot(Position { at: Some(self.now()), ..Position::END });
+        }
+    }
+
     /// Prepares a later snapshot, after the faults were planned. `before` is the hash without them.
     pub(super) fn allow_other_plans(&self, before: TraceHash) {
         if self.wanted_limit().is_some_and(|limit| limit.at.is_some()) {

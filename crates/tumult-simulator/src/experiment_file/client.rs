@@ -66,6 +66,10 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
         if let Some(script) = results.read(|results| results.audit.script.clone()) {
             return audit::follow(client, results, &script);
         }
+        // Each further pass would recur in all references.
+        if results.read(|results| results.is_over && results.audit.is_questioned) {
+            break;
+        }
         next = next.max(Instant::now()) + every / fault::load_factor();
         let follows_setup = audit::log_in_again(client, results);
         let (number, begun, results) = (results.read(|results| results.begun + 1), time::now(), results.clone());

@@ -56,10 +56,18 @@ impl Isolator {
     pub(super) fn run_with_snapshots(&self, config: &SimConfig, request: RunRequest) -> Result<RunOutcome, String> {
         let (wanted, shares_servers) = (self.snapshots().wanted_by(config), config.search.test.is_some());
         // The parts of `auto` take turns, and some have startups of their own.
-        let keeps_start = shares_servers || wanted == Some(Wanted::SharedStart) || config.search.site.is_some();
+        let is_reference = config.search.schedule.is_some();
+        let keeps_start =
+            shares_servers || wanted == Some(Wanted::SharedStart) || config.search.site.is_some() || is_reference;
         let (mut worker, mut lineage) = self.worker(Some(config), keeps_start)?;
         let from = lineage.latest_for(config).map(|(_, slot)| slot);
-        let wanted = if shares_servers && from.is_none() { Some(Wanted::Within(Position::SERVERS)) } else { wanted };
+        // Further runs of these kinds always follow.
+        let wanted = match from {
+            None if shares_servers => Some(Wanted::Within(Position::SERVERS)),
+            None if is_reference => Some(Wanted::Within(Position::STARTED)),
+            Some(_) if is_reference => Some(Wanted::Within(Position::UNSCHEDULED)),
+            _ => wanted,
+        };
         let ((into, freed), size_before) = (lineage.vacancy(from), lineage.size());
         let (slots, room) = (Slots { from, into: wanted.map(|_| into) }, self.snapshots().room(freed));
         let request = request.with_snapshots(slots, wanted.map(|wanted| (wanted, room)));

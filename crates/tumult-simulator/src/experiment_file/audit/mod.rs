@@ -41,7 +41,7 @@ pub(super) struct Record {
     /// In a reference, the passes that it must send.
     pub(super) script: Option<Schedule>,
     /// Whether it answers questions after its last request.
-    is_questioned: bool,
+    pub(super) is_questioned: bool,
     /// Whether the workload is over, and failures of the flow are the system's last word.
     is_recovering: bool,
     /// The time at which the setup was last repeated.
@@ -116,6 +116,9 @@ impl Record {
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
     let with_process = |results: &Observed<Results>| (process_of(sim, results).0, results.clone());
     let followers: Vec<_> = clients.iter().map(with_process).collect();
+    // A client begins half an interval after its setup.
+    let shortest = definition.clients().map(|(_, client)| client.every.0).min();
+    sim.audit_state().time_before_passes = shortest.map_or_default(|every| every * 2 / 5);
     sim.audit_state().follow = Some(Box::new(move |schedule, timing| {
         for (process, results) in &followers {
             expiry::begin(results, *process, timing);
@@ -124,13 +127,16 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Obser
             results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
         }
     }));
-    let works = |Results { audit, .. }: &Results, since: Time| {
+    let works = |Results { audit, .. }: &Results, since: Time, latency: Duration| {
         let first = audit.passes.values().nth_back(Pass::STREAK - 1);
-        audit.failure().is_none() && first.is_some_and(|state| state.pass.sent[0].start > since)
+        let mut steps = audit.passes.values().rev().take(Pass::STREAK).flat_map(|state| &state.pass.sent);
+        audit.failure().is_none()
+            && first.is_some_and(|state| state.pass.sent[0].start > since)
+            && steps.all(|sent| sent.end - sent.start <= latency)
     };
     if !definition.has_checks() && !clients.is_empty() {
         sim.audit_state().works_since =
-            Some(Box::new(move |since| clients.iter().all(|it| it.read(|it| works(it, since)))));
+            Some(Box::new(move |since, latency| clients.iter().all(|it| it.read(|it| works(it, since, latency)))));
     }
 }
 

@@ -85,7 +85,7 @@ impl Judge {
     ) -> Ledger {
         self.remember_test(config, run);
         let (mut ledger, config) = (Ledger::default(), undisturbed(config));
-        let Some(usual) = self.usual.get(config.clone(), || Usual::of(run)) else { return ledger };
+        let Some(usual) = self.usual.get(usual_settings(&config, run), || Usual::of(run)) else { return ledger };
         for flow in &run.listing.observations.flows {
             let Some((step, reply)) = recovery::latest_failure(flow) else { continue };
             let name = &run.process_names[flow.client as usize];
@@ -114,7 +114,8 @@ impl Judge {
             && run.plan.iter().any(PlannedFault::is_searched);
         let Some(audit) = config.search.audit.filter(|_| is_due) else { return };
         let config = undisturbed(config);
-        let Some(usual) = self.usual.get(config.clone(), || Usual::of(&run_plainly(runner, &config))) else {
+        let key = usual_settings(&config, run);
+        let Some(usual) = self.usual.get(key.clone(), || Usual::of(&run_plainly(runner, &key))) else {
             let why = || "a run was not compared with the undisturbed one, which fails if it lasts longer".into();
             return run.ledger.miss(Obligation::Search, "audit", &why);
         };
@@ -205,6 +206,15 @@ fn passes_during_faults(run: &RunOutcome, flows: &[Flow]) -> u64 {
 /// Returns whether a flow still fails at the end of a run.
 pub(in crate::search::exhaust) fn has_failing_flow(run: &RunOutcome) -> bool {
     run.listing.observations.flows.iter().any(|flow| recovery::latest_failure(flow).is_some())
+}
+
+/// Returns the settings of the `undisturbed` run with which a run is compared. Recorded flows are the same under each audit.
+fn usual_settings(undisturbed: &SimConfig, run: &RunOutcome) -> SimConfig {
+    let mut config = undisturbed.clone();
+    if !run.listing.observations.flows.is_empty() {
+        (config.search.audit, config.search.timing) = (Some(Audit::Brief), None);
+    }
+    config
 }
 
 /// Returns the settings of the run that has only the declared faults.

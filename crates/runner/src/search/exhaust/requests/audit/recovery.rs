@@ -14,9 +14,8 @@ use tumult_scenario::sim::RunOutcome;
 const SLOW: Duration = Duration::from_secs(30);
 /// So is a flow that still fails when its client ends, at least this long after the faults.
 const SUSPECT: Duration = Duration::from_secs(5);
-/// The traffic does not show whether a client has given up. So a reply is useless if it exceeds both this time, and this
+/// The traffic does not show whether a client has given up. So a reply is useless if it is not fast, and exceeds this
 /// multiple of the slowest usual one.
-const LATENCY_MIN: Duration = Duration::from_secs(1);
 const SLOWDOWN: u32 = 10;
 
 /// Finds the servers that are down, except for those that have also `ended` in the undisturbed run.
@@ -59,7 +58,7 @@ pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, calm_since: Time, audit:
         return None;
     }
     let slowest = usual.passes.iter().flat_map(|pass| &pass.sent).map(latency).max()?;
-    let complaint = |pass| complaint(flow, pass, LATENCY_MIN.max(slowest * SLOWDOWN));
+    let complaint = |pass| complaint(flow, pass, Pass::FAST.max(slowest * SLOWDOWN));
     let (age, last, (step, reply)) =
         flow.passes.iter().rev().enumerate().find_map(|(age, it)| Some((age, it, complaint(it)?)))?;
     let (is_stuck, lasted) = (age < Pass::STREAK, last.sent[0].start.saturating_since(calm_since));
