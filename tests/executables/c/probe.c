@@ -209,12 +209,21 @@ static unsigned poll_flag(void) {
     return (unsigned)__builtin_ia32_rdtsc() - start;
 }
 
+// Waits for as many cycles, and yields in each round.
+static unsigned wait_yielding(void) {
+    unsigned start = __builtin_ia32_rdtsc();
+    __asm__ volatile("1: incq %0; mov $24, %%eax; syscall; rdtsc; sub %1, %%eax; cmp $1 << 28, %%eax; jb 1b"
+                     : "+m"(total) : "b"(start) : "rax", "rcx", "rdx", "r11", "cc");
+    return (unsigned)__builtin_ia32_rdtsc() - start;
+}
+
 static void counter(void) {
     pthread_t other;
     unsigned long long start = __builtin_ia32_rdtsc();
     for (volatile int n = 0; n < 8000; n++) __asm__ volatile("xor %%eax, %%eax; rdtsc" ::: "rax", "rdx", "cc");
     printf("%llu\n", __builtin_ia32_rdtsc() - start);
     printf("%u\n", poll_flag());
+    printf("%u\n", wait_yielding());
     printf("%ld\n", total);
     assert(pthread_create(&other, NULL, set_flag, NULL) == 0);
     printf("%u\n", poll_flag());

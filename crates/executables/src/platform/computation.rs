@@ -9,7 +9,6 @@ use tumult_runtime::runtime::executables::Limit;
 use tumult_runtime::runtime::{self, Cause, busy_thread};
 
 use crate::confinement::TICK;
-use crate::counter::CounterReads;
 use crate::spins::Spin;
 use crate::stacks::Samples;
 use crate::thread::Thread;
@@ -25,7 +24,6 @@ const REPEATED_LIMIT: Duration = Duration::from_secs(8);
 #[derive(Default)]
 pub(crate) struct Computation {
     pub(crate) spin: Spin,
-    pub(crate) counter_reads: CounterReads,
     /// Number of ticks since virtual time has last passed. The first one can come at once, so it counts for nothing.
     pub(crate) ticks: u32,
     /// The CPU time for which the slices of an instrumented program count.

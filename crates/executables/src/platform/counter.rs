@@ -13,7 +13,7 @@ const SAMPLE_INTERVAL: u32 = 64;
 /// The registers of a thread, and the pages around its stack pointer.
 type Sample = (State, [Option<Vec<u8>>; 3]);
 
-/// The reads of a thread within one computation.
+/// The reads of a thread since its last system call other than a yield.
 #[derive(Default)]
 pub(crate) struct CounterReads {
     count: u32,

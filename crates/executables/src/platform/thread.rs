@@ -11,6 +11,7 @@ use tumult_runtime::runtime;
 
 use crate::computation::Computation;
 use crate::confinement::TICK;
+use crate::counter::CounterReads;
 use crate::cpuid;
 use crate::frames::Origin;
 use crate::instrumentation;
@@ -52,15 +53,22 @@ impl Thread {
         self.first_stack.set(self.context.registers.get().rsp);
         inspection::inspect_by(Box::new(InspectedThread(Rc::clone(&self.process), Rc::clone(&self.context))));
         self.start_handlers(None);
-        let mut work = None;
-        while let Some(number) = self.run_until_call(&mut work).unwrap_or_else(|error| self.lose_control(&error)) {
+        let (mut work, mut reads) = (None, CounterReads::default());
+        while let Some(number) =
+            self.run_until_call(&mut work, &mut reads).unwrap_or_else(|error| self.lose_control(&error))
+        {
             runtime::current().executables.borrow_mut().counters.calls += u64::from(self.proxy.is_ordinary_program());
             let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
             let result = self.system_call(number, [rdi, rsi, rdx, r10, r8, r9].map(|argument| argument as usize));
             self.update(|registers| registers.rax = result.unwrap_or_else(|error| -error as usize) as u64);
             self.proxy.finish_call();
             self.start_handlers(Some(number));
-            work.take_if(|_| !self.computes_beyond(number));
+            if !self.computes_beyond(number) {
+                work = None;
+                if number != libc::SYS_sched_yield {
+                    reads = CounterReads::default();
+                }
+            }
         }
         self.release_robust_mutexes();
     }
@@ -89,7 +97,7 @@ impl Thread {
     }
 
     /// Lets the thread compute, and returns the number of its next system call, or `None` if it was dismissed.
-    fn run_until_call(&self, work: &mut Option<Computation>) -> io::Result<Option<c_long>> {
+    fn run_until_call(&self, work: &mut Option<Computation>, reads: &mut CounterReads) -> io::Result<Option<c_long>> {
         if work.is_none() && !self.proxy.is_dismissed() {
             self.begin_computation()?;
         }
@@ -113,7 +121,7 @@ impl Thread {
                 Stop::Fault { signal: libc::SIGTRAP, code: libc::SI_KERNEL, .. } if self.is_after_breakpoint() => {
                     self.pass_breakpoint()?;
                 }
-                Stop::Fault { signal, code, address } => self.on_fault(signal, code, address, work),
+                Stop::Fault { signal, code, address } => self.on_fault(signal, code, address, reads),
                 Stop::Tick => {
                     work.wait(self);
                     self.start_handlers(None);
@@ -146,14 +154,12 @@ impl Thread {
         }
     }
 
-    fn on_fault(&self, signal: c_int, code: c_int, address: usize, work: &mut Computation) {
+    fn on_fault(&self, signal: c_int, code: c_int, address: usize, reads: &mut CounterReads) {
         if signal == libc::SIGSYS {
             self.proxy.refuse("a system call of the 32-bit interface");
         }
         let is_emulated = match (signal, code) {
-            (libc::SIGSEGV, libc::SI_KERNEL) => {
-                self.emulate_counter_read(&mut work.counter_reads) || self.emulate_cpuid()
-            }
+            (libc::SIGSEGV, libc::SI_KERNEL) => self.emulate_counter_read(reads) || self.emulate_cpuid(),
             (libc::SIGILL, _) => self.emulate_random(),
             _ => false,
         };
