@@ -54,7 +54,7 @@ pub use mappings::{Mapping, for_each_mapping};
 pub use assumptions::Assumption;
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 pub use hook::{is_hosting, take_has_called};
-pub use linux::ReusableThread;
+pub use linux::{LastWords, ReusableThread};
 
 /// Stand-ins for platforms on which no libc function is defined.
 #[cfg(not(answers_libc))]
@@ -63,6 +63,15 @@ mod linux {
 
     /// Has no values, as no thread runs an unmodified program.
     pub enum Hosting {}
+
+    /// Prints nothing, as no signal is handled.
+    #[derive(Debug, Default)]
+    pub struct LastWords {}
+
+    impl LastWords {
+        /// Does nothing.
+        pub fn set(&self, _: String) {}
+    }
 
     /// Has no values, as each thread needs its own kernel thread.
     #[derive(Debug)]
