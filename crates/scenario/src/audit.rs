@@ -127,6 +127,8 @@ pub struct Flow {
     pub passes: Vec<Pass>,
     /// The usual time between two of them.
     pub interval: Duration,
+    /// Whether its run ends as early as it can. Fewer passes then show that it works.
+    pub is_hurried: bool,
     /// The replies to the questions at the end of the run. One that is no evidence, such as a denial, is missing.
     pub replies: VecMap<Question, Reading>,
     /// Whether the client has sent a write several times within one step.
@@ -199,11 +201,25 @@ impl Answer {
     }
 }
 
+impl Flow {
+    /// Returns the number of its last passes that decide whether it works.
+    pub fn streak(&self) -> usize {
+        Pass::streak(self.steps.len(), self.is_hurried)
+    }
+}
+
 impl Pass {
     /// A flow works if this many passes in a row succeed.
-    pub const STREAK: usize = 3;
+    const STREAK: usize = 3;
+    /// In a hurried run, fewer passes suffice if they have this many steps in all.
+    const HURRIED_STEPS: usize = 4;
     /// A reply within this time is never too slow.
     pub const FAST: Duration = Duration::from_secs(1);
+
+    /// Returns the number of passes in a row that must succeed for a flow with this number of `steps`.
+    pub fn streak(steps: usize, is_hurried: bool) -> usize {
+        if is_hurried { Self::HURRIED_STEPS.div_ceil(steps).min(Self::STREAK) } else { Self::STREAK }
+    }
 
     /// Returns the number of steps that have succeeded.
     pub fn acknowledged(&self) -> usize {

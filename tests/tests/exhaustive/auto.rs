@@ -108,6 +108,15 @@ fn pass_says_what_was_tried() {
 }
 
 #[test]
+fn result_does_not_depend_on_the_number_of_jobs() {
+    let result = |jobs| {
+        let found = Search::new("shop").seeds(8).auto().jobs(jobs).run(|sim: &mut Sim| run(sim, Shop::Wedged));
+        (found.runs(), found.token().unwrap().to_owned(), found.report().unwrap().to_owned())
+    };
+    assert_eq!(result(4), result(1));
+}
+
+#[test]
 fn lost_call_is_one_finding_that_replays() {
     let found = search(Shop::Careless, |_| ());
     assert_finds(

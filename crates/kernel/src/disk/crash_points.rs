@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::ext4::Journal;
 use super::parts::Operation;
 use super::{Action, At, Class, Disk, DiskModel, PendingParts};
-use tumult_base::{Bytes, ProcessId, Time, VecMap};
+use tumult_base::{Bytes, ProcessId, Time, VecMap, VecSet};
 
 /// The crash points of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,8 +61,8 @@ impl CrashMoment {
 #[derive(Debug)]
 pub(super) struct Survey {
     states_max: u32,
-    /// Number of processes that are surveyed. A plan cannot name those that are declared later.
-    processes: usize,
+    /// The processes that are surveyed. A plan cannot name those that are declared later.
+    processes: VecSet<u32>,
     found: CrashPoints,
     /// For each process with changes since it last finished, the time of the last one and the parts after it.
     last: VecMap<u32, (Time, PendingParts)>,
@@ -74,17 +74,17 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    pub(super) fn new(states_max: u32, processes: usize) -> Self {
+    pub(super) fn new(states_max: u32, processes: VecSet<u32>) -> Self {
         let (last, finishes, known) = (VecMap::new(), VecMap::new(), VecMap::new());
         Self { states_max, processes, found: CrashPoints::default(), last, finishes, known, outlasts_ends: false }
     }
 
     pub(super) fn begin(&mut self) {
-        *self = Self { outlasts_ends: true, ..Self::new(self.states_max, self.processes) };
+        *self = Self { outlasts_ends: true, ..Self::new(self.states_max, std::mem::take(&mut self.processes)) };
     }
 
     pub(super) fn end(&mut self, now: Time) {
-        self.processes = 0;
+        self.processes = VecSet::new();
         for (process, (at, pending)) in std::mem::take(&mut self.last) {
             if at < now {
                 self.add_last(process, at, pending);
@@ -112,7 +112,7 @@ impl Survey {
             memory.node_of(fd).ok().filter(|node| memory.at(*node).links > 0)?;
         }
         let may_change = matches!(action.class(), Class::Write | Class::Sync) || action == Action::Open;
-        (may_change && id.index() < self.processes).then(|| (self.pending_parts(id, disk), disk.room().1))
+        (may_change && self.processes.contains(&id.0)).then(|| (self.pending_parts(id, disk), disk.room().1))
     }
 
     /// Returns the pending parts of a disk. Their states are computed only after a change.

@@ -93,9 +93,10 @@ impl Disks {
         cost
     }
 
-    /// Starts to collect crash points. Each lists up to `states_max` states.
-    pub fn collect_crash_points(&mut self, states_max: u32) {
-        self.survey = Some(Box::new(Survey::new(states_max, self.slots.len())));
+    /// Starts to collect the crash points of all processes but the `skipped` ones. Each lists up to `states_max` states.
+    pub fn collect_crash_points(&mut self, states_max: u32, skipped: &[u32]) {
+        let processes = (0..self.slots.len() as u32).filter(|process| !skipped.contains(process));
+        self.survey = Some(Box::new(Survey::new(states_max, processes.collect())));
     }
 
     /// Forgets the crash points so far. The caller must let the run continue after the end of each process.

@@ -25,6 +25,7 @@ mod environment;
 mod evidence;
 mod exhaust;
 mod explain;
+mod explore;
 pub mod findings;
 pub mod former_names;
 mod found;

@@ -33,6 +33,11 @@ pub(crate) struct Shard {
 impl Shard {
     pub(crate) const WHOLE: Self = Self { index: 1, count: 1 };
 
+    /// Returns the items that belong to this machine.
+    pub(super) fn select<T>(self, all: Vec<T>) -> Vec<T> {
+        all.into_iter().skip(self.index as usize - 1).step_by(self.count as usize).collect()
+    }
+
     /// Returns whether this machine runs the test `id`, if each test runs on one machine as a whole.
     pub(crate) fn owns(self, id: &str) -> bool {
         stable_hash(id.as_bytes()) % self.count == self.index - 1

@@ -45,7 +45,9 @@ impl Lineage {
     pub(super) fn latest_for(&self, config: &SimConfig) -> Option<(Position, u8)> {
         let fits =
             |kept: &&Kept| common_past(&kept.config, config).is_some_and(|past| kept.snapshot.position.is_within(past));
-        self.0.iter().filter(fits).map(|kept| (kept.snapshot.position, kept.slot)).max()
+        // A snapshot lacks the crash points of its startup. Only the survey of a single flow needs none of them.
+        let can_continue = config.search.crash_states.is_none() || config.search.only_flow.is_some();
+        self.0.iter().filter(|_| can_continue).filter(fits).map(|kept| (kept.snapshot.position, kept.slot)).max()
     }
 
     /// Returns the slot for a new snapshot of a run that continues `from` one, and the bytes that it would free. The earliest

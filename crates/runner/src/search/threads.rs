@@ -61,6 +61,17 @@ pub(super) fn in_parallel(jobs: usize, work: &(dyn Fn() + Sync)) {
     });
 }
 
+/// Calls both functions, at the same time if there are several `jobs`.
+pub(super) fn join<A: Send, B>(jobs: usize, one: impl FnOnce() -> A + Send, other: impl FnOnce() -> B) -> (A, B) {
+    if jobs <= 1 {
+        return (one(), other());
+    }
+    thread::scope(|scope| {
+        let (thread, second) = (scope.spawn(one), other());
+        (thread.join().unwrap_or_else(|payload| resume_unwind(payload)), second)
+    })
+}
+
 /// Returns the result of `work` for each item, which at most `jobs` threads share.
 pub(super) fn map_in_parallel<T: Sync, R: Send + Sync>(
     jobs: usize,

@@ -20,8 +20,6 @@ impl Position {
     pub const SERVERS: Self = Self { has_test: false, ..Self::STARTED };
     /// The limit that includes the start-up.
     pub const STARTED: Self = Self { at: None, ..Self::END };
-    /// The limit that includes the time before a reference gets its schedule. It takes no later snapshot.
-    pub const UNSCHEDULED: Self = Self { events: u64::MAX - 1, ..Self::END };
     /// The limit that includes the whole run.
     pub const END: Self = Self { at: Some(Time::MAX), events: u64::MAX, has_test: true };
 

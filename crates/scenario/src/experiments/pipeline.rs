@@ -118,7 +118,7 @@ impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
     fn run_phases(&mut self, epilogue: impl FnOnce(&mut Sim)) {
         self.x.start();
-        if let Some(last_pass) = self.x.begin_schedule() {
+        if let Some(last_pass) = self.x.instruct_clients() {
             self.follow_schedule(last_pass, epilogue);
         }
         self.in_phase(Phase::Baseline, Self::baseline);

@@ -147,6 +147,8 @@ pub trait ConditionInternals<P> {
     fn pattern(&self) -> Option<Pattern>;
     /// Returns the only process that counts.
     fn process(&self) -> Option<&P>;
+    /// Returns the number of the occurrence for which it waits.
+    fn occurrence(&self) -> u64;
 }
 
 impl<P> ConditionInternals<P> for Condition<P> {
@@ -160,6 +162,10 @@ impl<P> ConditionInternals<P> for Condition<P> {
 
     fn pattern(&self) -> Option<Pattern> {
         parse_pattern(&self.point)
+    }
+
+    fn occurrence(&self) -> u64 {
+        self.nth
     }
 
     fn process(&self) -> Option<&P> {

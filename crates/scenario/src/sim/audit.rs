@@ -2,20 +2,19 @@
 
 use std::time::Duration;
 
-use super::{PlannedFaultInternals as _, Process, Sim};
+use super::{PlannedFaultInternals as _, Process, Sim, SimConfig};
 use crate::audit::{Audit, Flow, LastState, Observations, Pass, Stop, Tolerance};
 use crate::data::Scope;
 use crate::fault::{Outcome, Profile, When};
-use crate::timing::{Sample, Timing};
+use crate::timing::Sample;
 use tumult_base::{ProcessId, Time};
-use tumult_oracle::Schedule;
 
 /// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
 
 type WorksSince = Box<dyn Fn(Time, Duration) -> bool>;
-type Follow = Box<dyn Fn(&Schedule, Option<&Timing>)>;
+type Instruct = Box<dyn Fn(&SimConfig)>;
 
 /// The state of a run that concerns its audit.
 #[derive(Default)]
@@ -27,9 +26,9 @@ pub struct AuditState {
     pub dependencies: Vec<Process>,
     /// Returns whether all flows have worked since a time, with at most a latency. Only a test without checks of its own has it.
     pub works_since: Option<WorksSince>,
-    /// Hands a schedule and its timing to the clients, if they can follow one.
-    pub follow: Option<Follow>,
-    /// A time from the start of these clients in which none of them needs its schedule.
+    /// Tells the clients what the search wants of them, if they record their flows.
+    pub instruct: Option<Instruct>,
+    /// A time after the startup in which these clients at most log in, and in which no fault can occur.
     pub time_before_passes: Duration,
     /// The data of the servers, once it is read.
     pub last_state: Option<LastState>,
@@ -74,7 +73,7 @@ impl Sim {
         let patience =
             self.config.search.audit.filter(|it| *it == Audit::Patient).map_or(Duration::ZERO, Audit::recovery);
         for server in self.processes() {
-            if self.crash_loop(server, &faults).is_some_and(|(starts, _)| is_calm && starts >= FAILED_STARTS) {
+            if is_calm && self.keeps_failing(server, &faults) {
                 if calm_since(&faults).is_some_and(|calm| self.now() >= calm + patience) {
                     return false;
                 }
@@ -90,17 +89,18 @@ impl Sim {
         self.advance_to(limit)
     }
 
-    /// Lets the clients of a reference begin their schedule. Returns the time of its last pass; `None` for any other run.
-    pub(crate) fn begin_schedule(&mut self) -> Option<Time> {
-        self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
-        // The clients log in meanwhile, and many servers load their code only once their port is open.
-        let begun = self.now();
-        if self.advance_to(begun + self.audit.time_before_passes) {
-            self.share_unscheduled();
-        }
-        let (schedule, follow) = self.config.search.schedule.as_ref().zip(self.audit.follow.as_ref())?;
-        follow(schedule, self.config.search.timing.as_deref());
-        Some(begun + schedule.passes.iter().map(|pass| pass.at).max().unwrap_or_default())
+    /// Lets the clients of an audited run log in, so that its start includes that. Many servers also load their code only
+    /// once their port is open. Returns false if the run has failed.
+    pub(super) fn await_first_passes(&mut self) -> bool {
+        let time = self.audit.time_before_passes;
+        self.config.search.audit.is_none() || time.is_zero() || self.advance_to(self.now() + time)
+    }
+
+    /// Instructs the clients. Returns the time of the last pass if the run is a reference.
+    pub(crate) fn instruct_clients(&self) -> Option<Time> {
+        self.audit.instruct.as_ref()?(&self.config);
+        let last = self.config.search.schedule.as_ref()?.passes.iter().map(|pass| pass.at).max();
+        Some(self.ready_at() + last.unwrap_or_default())
     }
 
     /// Reads the data of all servers for the audit.
@@ -108,16 +108,25 @@ impl Sim {
         self.audit.last_state = Some(LastState { at: self.now(), dumps: self.read_data(|_| true, Scope::Rows) });
     }
 
-    /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search.
+    /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search
+    /// or keeps failing to start. The undisturbed run of a single flow ends once that flow has worked in DURING.
     pub(crate) fn can_end_early(&self) -> bool {
-        let audit = self.config.search.audit.filter(|_| self.has_searched_fault());
+        let is_due = self.has_searched_fault() || self.config.search.only_flow.is_some();
+        let audit = self.config.search.audit.filter(|_| is_due);
         audit.zip(self.audit.works_since.as_ref()).is_some_and(|(audit, works_since)| {
             // A slow flow is a suspicion, which only more of the load can confirm.
             let latency = if audit == Audit::Brief { Duration::MAX } else { Pass::FAST };
             let faults = self.fault_outcomes();
+            let calm =
+                calm_since(&faults).or_else(|| (!self.has_searched_fault()).then_some(self.faults.period.begun_at));
+            let keeps_failing = || self.processes().into_iter().any(|server| self.keeps_failing(server, &faults));
             faults.iter().all(|it| it.injected_at.is_some() && !it.is_active())
-                && calm_since(&faults).is_some_and(|calm| works_since(calm, latency))
+                && (calm.is_some_and(|calm| works_since(calm, latency)) || keeps_failing())
         })
+    }
+
+    fn keeps_failing(&self, server: Process, faults: &[Outcome]) -> bool {
+        self.crash_loop(server, faults).is_some_and(|(starts, _)| starts >= FAILED_STARTS)
     }
 
     /// Returns the least duration of DURING. After a long outage of a search, the system gets as much time again.
@@ -144,12 +153,10 @@ impl Sim {
         let clients =
             world.processes.iter().filter(|(id, it)| it.is_client || executables.incidents.requesters.contains(id));
         let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
-        let presets =
-            self.extras.readers.servers().filter(|server| executables.processes.launched.contains(&ProcessId(*server)));
         Observations {
             clients: clients.map(|(id, _)| id.0).collect(),
             surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),
-            dependencies: self.audit.dependencies.iter().map(|it| it.0).chain(presets).collect(),
+            dependencies: self.dependencies().into_iter().collect(),
             tolerance: self.tolerance(),
             is_over_budget,
             period: self.faults.period.begun_at..end,
@@ -161,6 +168,13 @@ impl Sim {
             samples,
             findings: vec![],
         }
+    }
+
+    /// Returns the ready-made servers, whose own files are not under test.
+    pub(super) fn dependencies(&self) -> Vec<u32> {
+        let launched = &self.run.executables.borrow().processes.launched;
+        let presets = self.extras.readers.servers().filter(|server| launched.contains(&ProcessId(*server)));
+        self.audit.dependencies.iter().map(|server| server.0).chain(presets).collect()
     }
 
     fn profiles(&self) -> impl Iterator<Item = &Profile> {

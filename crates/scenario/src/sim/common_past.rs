@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
+use crate::audit::Audit;
 use crate::fault::{PlannedFault, Style, replaceable_before};
 use crate::races::Staging;
 use tumult_base::{Choices, Time};
@@ -14,9 +15,6 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     let has_test = of_start_up(one) == of_start_up(other);
     if !has_test && of_servers(one)? != of_servers(other)? || one.start_up_faults().ne(other.start_up_faults()) {
         return None;
-    }
-    if has_test && unscheduled(one).is_some_and(|one| Some(one) == unscheduled(other)) {
-        return Some(Position::UNSCHEDULED);
     }
     let branches = [one.choices.branch, other.choices.branch];
     let first_branch =
@@ -32,14 +30,6 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
     Some(Position { at: before.fold(last_common_time(one, other), Option::min), events, has_test })
 }
 
-/// Returns the settings of a reference without those that only matter once it has its schedule.
-fn unscheduled(config: &SimConfig) -> Option<SimConfig> {
-    let mut search = options(config);
-    search.schedule.take()?;
-    (search.audit, search.timing, search.samples) = (None, None, vec![]);
-    Some(SimConfig { search, ..config.clone() })
-}
-
 /// Returns the settings of a start-up without the test and its inputs, if it shares its servers.
 fn of_servers(config: &SimConfig) -> Option<SimConfig> {
     let mut servers = config.search.keeps_start_up.then(|| of_start_up(config))?;
@@ -52,8 +42,9 @@ fn of_servers(config: &SimConfig) -> Option<SimConfig> {
 fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search =
         SearchOptions { style: Style::AsIs, budgeted: false, lists_requests: config.needs_tap(), ..options(config) };
-    (search.skips_random_faults, search.audit, search.schedule) = (false, None, None);
-    (search.timing, search.samples) = (None, vec![]);
+    (search.skips_random_faults, search.crash_states, search.schedule) = (false, None, None);
+    (search.timing, search.samples, search.only_flow) = (None, vec![], None);
+    search.audit = search.audit.and(Some(Audit::Brief));
     search.redraws = search.split_redraws().0.to_vec();
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();
@@ -105,7 +96,6 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 mod tests {
     use super::*;
     use tumult_base::{Branch, Drawn, Redraw, Seed, Variation, VariedChoices as _};
-    use tumult_oracle::{Pass, Schedule};
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
@@ -159,16 +149,22 @@ mod tests {
     }
 
     #[test]
-    fn references_share_the_time_before_their_schedules() {
-        let reference = |passes: usize, plan: &str| {
+    fn cases_and_references_share_their_start() {
+        let audited = |plan: &str, audit: Option<Audit>, change: fn(&mut SearchOptions)| {
             let mut config = planned(plan);
-            config.search.schedule = Some(Schedule { passes: vec![Pass::default(); passes], is_varied: false }.into());
+            (config.search.audit, config.search.lists_requests) = (audit, true);
+            change(&mut config.search);
             config
         };
-        let others = [reference(2, ""), reference(2, "t1 at 1s kill a"), planned("")];
+        let reference = audited("", Some(Audit::Brief), |search| search.schedule = Some(Box::default()));
+        let others = [
+            audited("te1 at 1s kill a", Some(Audit::Patient), |search| search.only_flow = Some("user".into())),
+            audited("", Some(Audit::Brief), |search| search.crash_states = Some(1)),
+            audited("", None, |_| ()),
+        ];
         assert_eq!(
-            others.map(|other| common_past(&reference(1, ""), &other)),
-            [Position::UNSCHEDULED, Position::STARTED, Position::STARTED].map(Some)
+            others.map(|other| common_past(&reference, &other)),
+            [Some(Position::STARTED), Some(Position::STARTED), None]
         );
     }
 

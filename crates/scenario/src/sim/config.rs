@@ -106,6 +106,8 @@ pub struct SearchOptions {
     pub site: Option<FaultSite>,
     /// Set if the run is compared with an undisturbed one.
     pub audit: Option<crate::audit::Audit>,
+    /// The name of the only client that sends its flow. The others stop after their setup.
+    pub only_flow: Option<String>,
     /// Set if the run is a reference, whose clients follow this schedule.
     pub schedule: Option<Box<tumult_oracle::Schedule>>,
     /// Set if the workload has effects that come late or expire.

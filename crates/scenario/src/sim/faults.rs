@@ -195,9 +195,7 @@ impl Sim {
         {
             return self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
-        if let Some(states) = self.config.search.crash_states {
-            self.run.world.borrow_mut().disks.collect_crash_points(states);
-        }
+        self.collect_crash_points();
         self.begin_period(false);
         let moments = self.moments(&chosen);
         let before = self.run.world.borrow().core.trace.hash();

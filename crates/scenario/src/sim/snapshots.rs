@@ -87,14 +87,6 @@ impl Sim {
         }
     }
 
-    /// Takes the snapshot before a reference gets its schedule, if that is wanted. A run that continues from it may have another.
-    pub(super) fn share_unscheduled(&mut self) {
-        // The continuation may want one too.
-        while self.config.search.snapshot.is_some() {
-            self.take_snapshot(Position { at: Some(self.now()), ..Position::END });
-        }
-    }
-
     /// Prepares a later snapshot, after the faults were planned. `before` is the hash without them.
     pub(super) fn allow_other_plans(&self, before: TraceHash) {
         if self.wanted_limit().is_some_and(|limit| limit.at.is_some()) {
@@ -194,6 +186,8 @@ impl Sim {
         let time_limit = self.snapshots.declared_time_limit.unwrap_or(config.time_limit);
         let former = std::mem::replace(&mut self.config, SimConfig { time_limit, ..config });
         self.set_stage();
+        // The crash points of the startup belong to the run that has asked for them.
+        self.startup.crashes.points.clear();
         if former.choices.branch != self.config.choices.branch {
             self.run.world.borrow_mut().plan_branch(self.config.choices.branch);
         }

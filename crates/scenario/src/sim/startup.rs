@@ -222,6 +222,9 @@ impl Sim {
             return false;
         }
         self.end_survey_of_start_up();
+        if !self.await_first_passes() {
+            return false;
+        }
         self.share_start_up(last);
         if self.config.search.keeps_start_up {
             let mut world = self.run.world.borrow_mut();

@@ -9,7 +9,7 @@ use tumult_runtime::runtime;
 use tumult_sim::experiments::Phases;
 use tumult_sim::{Observed, Time, fault, time, trace, verdict};
 
-use super::audit::PassState;
+use super::audit::{Pace, PassState};
 use super::definition::Client;
 use super::http::Role;
 use super::placeholders::Capture;
@@ -71,6 +71,11 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             break;
         }
         next = next.max(Instant::now()) + every / fault::load_factor();
+        if results.read(|results| results.audit.pace == Pace::Resting) {
+            // Its setup has succeeded.
+            results.update(|results| results.begun = 1);
+            continue;
+        }
         let follows_setup = audit::log_in_again(client, results);
         let (number, begun, results) = (results.read(|results| results.begun + 1), time::now(), results.clone());
         results.update(|results| {

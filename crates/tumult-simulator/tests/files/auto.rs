@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::{Ran, changed, races, run};
 
-const FAIL_FAST: (&str, &str) = ("TUMULT_FAIL_FAST", "1");
+pub(crate) const FAIL_FAST: (&str, &str) = ("TUMULT_FAIL_FAST", "1");
 const ONE_CASE: (&str, &str) = ("TUMULT_SHARD", "1/1000");
 
 pub(crate) fn notes(options: &str) -> String {

@@ -1,7 +1,11 @@
 //! The cases of `search = "auto"`, and its end when the time runs out.
 
+use std::io::{BufRead, BufReader};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{Command, Stdio};
+
 use crate::auto::{assert_clean, cases, findings, notes, search};
-use crate::{Ran, changed, races, run, run_in};
+use crate::{Ran, changed, command, folder_with, races, run, run_in};
 
 /// The search ends after one case, however slow the machine is.
 const BRIEFLY: [(&str, &str); 4] =
@@ -59,6 +63,21 @@ fn running_out_of_time_passes_only_after_the_first_pass() {
 fn time_limit_ends_a_run_and_gives_no_pass() {
     let ran = search(&notes("busy"), &[("TUMULT_TIME", "1ms")]);
     ran.assert_fails_with(&["inconclusive: ", "before the search had finished a case; allow more time"]);
+}
+
+#[test]
+fn signal_prints_the_findings_so_far() {
+    for (signal, number) in [("-INT", 2), ("-TERM", 15)] {
+        let (name, variables) = ("auto-signal.toml", [("TUMULT_SEARCH", "auto"), ("TUMULT_TIME", "1h")]);
+        let mut command = command(&folder_with(name, notes("unsynced")), name, &variables);
+        let mut search = command.stderr(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(search.stderr.take().unwrap()).lines().map(Result::unwrap);
+        assert!(lines.any(|line| line.contains("REPLAY: ")));
+        assert!(Command::new("kill").args([signal, &search.id().to_string()]).status().unwrap().success());
+        let rest = lines.collect::<Vec<_>>().join("\n");
+        assert!(rest.contains("interrupted after 1 new failure mode") && rest.contains("STORY"), "{rest}");
+        assert_eq!(search.wait().unwrap().signal(), Some(number));
+    }
 }
 
 #[test]

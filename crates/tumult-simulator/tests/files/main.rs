@@ -23,6 +23,7 @@ mod reports;
 mod requests;
 mod scripts;
 mod searches;
+mod single_flows;
 mod sqlite;
 mod starts;
 mod stories;
@@ -62,18 +63,28 @@ struct Ran {
 
 /// Runs `text` as the file `name`, in a folder of its own. Shrinking is off unless `variables` turn it on.
 fn run(name: &str, text: impl AsRef<[u8]>, variables: &[(&str, &str)]) -> Ran {
+    run_in(folder_with(name, text), name, variables)
+}
+
+/// Returns a new folder that has only this file.
+fn folder_with(name: &str, text: impl AsRef<[u8]>) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("experiment-files").join(name);
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(name), text).unwrap();
-    run_in(folder, name, variables)
+    folder
 }
 
 fn run_in(folder: PathBuf, name: &str, variables: &[(&str, &str)]) -> Ran {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
-    command.args(["run", name]).current_dir(&folder).env("TUMULT_OUT", "out").env("TUMULT_EXPLAIN", "off");
-    let output = command.env_remove("TUMULT_SEEDS").envs(variables.iter().copied()).output().unwrap();
+    let output = command(&folder, name, variables).output().unwrap();
     Ran { code: output.status.code().unwrap(), report: String::from_utf8(output.stderr).unwrap(), folder }
+}
+
+fn command(folder: &Path, name: &str, variables: &[(&str, &str)]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
+    command.args(["run", name]).current_dir(folder).env("TUMULT_OUT", "out").env("TUMULT_EXPLAIN", "off");
+    command.env_remove("TUMULT_SEEDS").envs(variables.iter().copied());
+    command
 }
 
 impl Ran {

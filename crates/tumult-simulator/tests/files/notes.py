@@ -62,6 +62,10 @@ if "heartbeat" in OPTIONS:
     if "removed" in OPTIONS:
         os.remove("heartbeat")
     sync(".")
+if "overzealous" in OPTIONS and os.path.exists("draft") and open("draft").read() == "second":
+    for name in os.listdir():
+        if name.startswith("memo"):
+            os.remove(name)
 if "pid-file" in OPTIONS:
     open("pid", "x").close()
 if "lease" in OPTIONS:

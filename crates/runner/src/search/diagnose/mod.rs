@@ -393,7 +393,7 @@ pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
 }
 
 fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
-    let SearchOptions { redraws, keeps_start_up, disk, realism, must_pass, test, site, audit, .. } =
+    let SearchOptions { redraws, keeps_start_up, disk, realism, must_pass, test, site, audit, only_flow, .. } =
         config.search.clone();
     let search = SearchOptions {
         style,
@@ -405,6 +405,7 @@ fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfi
         test,
         site,
         audit,
+        only_flow,
         ..SearchOptions::default()
     };
     SimConfig { plan, search, ..config.clone() }

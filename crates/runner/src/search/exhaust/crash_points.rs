@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::End;
-use super::walk::{Round, Trial, Walk};
+use super::walk::{Depth, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
@@ -131,7 +131,7 @@ impl Search {
         let states: Vec<&[Lost]> = points.iter().map(|it| extent.add_point(&it.at, &mut self.state.ledger())).collect();
         let counts: Vec<usize> = states.iter().map(|it| it.len()).collect();
         let config_of = |(point, state): Trial| crashes.config_of(&points[point], states[point][state].clone());
-        let (end, _) = walk.run(Round { faults: 1, can_resume: true }, &counts, &config_of, &|_| ());
+        let (end, _) = walk.run(Depth { faults: 1, can_resume: true }, &counts, &config_of, &|_| ());
         let failed = walk.failures().next().map(|(trial, _)| trial);
         let note = match failed.zip(walk.digests.last_mut()) {
             Some(((point, state), run)) => crashes.shrink(&points[point], &states[point][state], run),

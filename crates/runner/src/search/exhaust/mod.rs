@@ -9,8 +9,8 @@
 //! symmetric processes are tried once ([`symmetry`]).
 //!
 //! A search of crash points ([`crash_points`]) has the same plain runs, each with one power cycle. `crash_causes` continues it
-//! after a failure. A search of [`requests`] has other points and faults, and shares the [`walk`] over them. [`auto`] divides its
-//! time among the cases of these searches.
+//! after a failure. A search of [`requests`] has other points and faults. All three [`walk`] over their points, and
+//! [`auto`] takes its cases from them.
 //!
 //! *Must never* report that no counterexample exists if a plan was left out, except for those that an interrupted search
 //! of the same test program has run ([`progress`]).
@@ -40,29 +40,19 @@ pub(crate) use bounds::SearchKind;
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use caused_failure::CausedFailure;
 pub use crash_points::CrashStates;
-use progress::Progress;
 pub use requests::{CheckRetries, Control, DisturbedRun, PLAIN_TEST, PlainTestSettings, REST_OF_SUITE, Retry};
 pub(super) use requests::{Judge, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
-use tumult_base::judge::Obligation;
 use tumult_base::{Choices, Drawn, Seed};
 use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
+use walk::{Depth, Trial, Walk};
 
-/// Number of runs between two updates of the progress.
-const BATCH: usize = 1_024;
 /// Number of runs whose settings are kept, to repeat some of them. Their plans need much memory.
 const KEPT: usize = 1_000;
 
-/// The plans with the same number of faults, and the results of their runs.
-struct Level {
-    plans: Vec<Vec<Step>>,
-    /// The plans with one fault more.
-    next: Vec<Vec<Step>>,
-}
-
-/// The end of a level.
+/// The end of a round.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
     Passed,
@@ -71,59 +61,61 @@ enum End {
     Interrupted,
 }
 
-/// Everything that the levels of a search have in common.
-struct ExhaustiveSearch<'a> {
-    search: &'a Search,
-    runner: &'a Runner<'a>,
-    bounds: CompleteBounds,
-    /// The settings of a run without further faults.
-    config: SimConfig,
-    /// The faults that the test declares itself.
-    declared: Plan,
-    /// The outcome of the first run.
-    first: RunOutcome,
-    digests: Vec<(u64, RunDigest)>,
-    progress: Progress,
-}
-
 impl Search {
     /// Runs every plan within `bounds` until one fails.
     #[track_caller]
     pub(super) fn exhaust(&self, bounds: CompleteBounds, runner: &Runner<'_>, begun: Instant) -> Found {
         let (seed, shard) = self.only_case();
         let config = SimConfig { choices: plain(), ..self.settings_of(runner, seed) };
-        let first = runner.run_one(&config, true, Padding::NONE);
-        let declared = declared_faults(&first);
-        if let Some(difference) = difference(&first) {
+        let survey = runner.run_one(&config, true, Padding::NONE);
+        let declared = declared_faults(&survey);
+        if let Some(difference) = difference(&survey) {
             panic!("failed to search exhaustively: {difference}");
         }
-        let models = (config.search.disk, config.search.realism);
-        let identity = format!("{} {seed} {} {models:?} {bounds:?} {shard:?}", self.subject.id, config.schedule);
-        let progress = Progress::new(self.folder.as_deref(), &identity, &first, "plans", begun);
-        let mut walk =
-            ExhaustiveSearch { search: self, runner, bounds, config, declared, first, digests: vec![], progress };
-        let mut level = Level { plans: vec![vec![]], next: vec![] };
-        let (mut faults, mut tolerated) = (0, None);
-        let end = loop {
-            let end = walk.level(faults, &mut level);
+        let config_of = |steps: &[Step], record: bool| SimConfig {
+            plan: Some(plan(&declared, steps, &survey.process_names)),
+            record,
+            ..config.clone()
+        };
+        let steps_of =
+            |run: &RunOutcome| run.recording.as_ref().map_or_default(|events| steps(events, &run.roles, &bounds));
+        let longer = |plan: &[Step], steps: Vec<Step>| {
+            let all = extensions(plan, steps, &bounds);
+            all.filter(|plan| is_least(plan, &survey.roles.symmetric)).collect::<Vec<_>>()
+        };
+        let plain = config_of(&[], true);
+        let first = runner.run_one(&plain, true, Padding::NONE);
+        let (mut plans, mut tolerated) = (vec![], first.failure.is_none().then_some(0));
+        let mut next = shard.select(longer(&[], steps_of(&first)));
+        let mut walk = Walk::new((self, runner), (&plain, first), "plans", begun);
+        let mut end = if tolerated.is_some() { End::Passed } else { End::Failed };
+        for faults in 1..=bounds.faults {
+            plans.append(&mut next);
+            // The earlier rounds run again, because their runs show which faults can follow. They are a small part.
+            let depth = Depth { faults, can_resume: faults == bounds.faults };
+            let config_of = |(point, _): Trial| config_of(&plans[point], faults < bounds.faults);
+            let followed;
+            (end, followed) = walk.run(depth, &vec![1; plans.len()], &config_of, &steps_of);
             if end != End::Passed {
-                break end;
+                break;
             }
             tolerated = Some(faults);
-            if faults == bounds.faults {
-                break end;
+            next.extend(followed.into_iter().flat_map(|((point, _), steps)| longer(&plans[point], steps)));
+        }
+        let note = match (end, tolerated) {
+            (End::Failed, None) => "the run fails without any fault of the search".to_owned(),
+            (End::Failed, Some(held)) => {
+                format!("this counterexample is minimal: every plan with at most {held} faults passes")
             }
-            level = Level { plans: std::mem::take(&mut level.next), next: vec![] };
-            if faults == 0 && shard != Shard::WHOLE {
-                let mut number = 0;
-                level.plans.retain(|_| {
-                    number += 1;
-                    number % shard.count == shard.index % shard.count
-                });
+            (End::Passed | End::Interrupted, _) => {
+                let (runs, took) = (walk.digests.len(), Duration::from_millis(begun.elapsed().as_millis() as u64));
+                format!("no counterexample with at most {} faults ({runs} plans, {took:?})", bounds.faults)
             }
-            faults += 1;
         };
-        walk.conclude(seed, tolerated, end, begun)
+        let found = walk.conclude(end, &note, begun);
+        // A run that passed may turn out to be nondeterministic. Then nothing is known.
+        let sound = end == End::Failed || found.failure().is_none();
+        Found { tolerated: tolerated.filter(|_| sound), ..found }
     }
 
     /// Returns the seed of all runs, and the share of them that this machine makes.
@@ -134,94 +126,12 @@ impl Search {
         }
     }
 
-    /// Returns the digest of a run in a batch that follows `before` runs.
+    /// Returns the digest of a run that follows `before` others.
     fn digest(&self, before: u64, config: &SimConfig, outcome: RunOutcome) -> RunDigest {
         let mut digest = self.digest_of_case(config, outcome);
         let kept = self.check == Check::All || before < KEPT as u64 || digest.failure.is_some();
         digest.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
         digest
-    }
-}
-
-impl ExhaustiveSearch<'_> {
-    /// Runs the plans of a level, up to the first one that fails.
-    fn level(&mut self, faults: u32, level: &mut Level) -> End {
-        let is_last = faults == self.bounds.faults;
-        let total = level.plans.len();
-        // Levels before the last one run again: their runs show which faults can follow. They are a small part.
-        let mut done = if is_last { self.progress.resume(faults, total) } else { 0 };
-        let (first, unlimited) = (done, self.runner.without_deadline());
-        while done < total {
-            // The first plan ignores the time budget, so that a continued search always advances.
-            let (runner, len) = if done == first { (&unlimited, 1) } else { (self.runner, BATCH) };
-            let until = total.min(done + len);
-            let before = self.digests.len() as u64;
-            let case = |n: u64| {
-                let plan = plan(&self.declared, &level.plans[n as usize], &self.first.process_names);
-                let config = SimConfig { plan: Some(plan), record: !is_last, ..self.config.clone() };
-                (before + n - done as u64, config)
-            };
-            let keep = |config: &SimConfig, mut outcome: RunOutcome| {
-                let steps = outcome.recording.take().map(|recording| steps(&recording, &outcome.roles, &self.bounds));
-                (self.search.digest(before, config, outcome), steps)
-            };
-            let made = runner.run_each(done as u64..until as u64, &case, &keep);
-            let complete = made.len() == until - done;
-            for (plan, (number, (digest, steps))) in level.plans[done..].iter().zip(made) {
-                let failed = digest.failure.is_some();
-                self.digests.push((number, digest));
-                if failed {
-                    self.progress.clear();
-                    return End::Failed;
-                }
-                done += 1;
-                let longer = extensions(plan, steps.unwrap_or_default(), &self.bounds);
-                level.next.extend(longer.filter(|plan| is_least(plan, &self.first.roles.symmetric)));
-            }
-            self.progress.update(faults, done, total, is_last, !complete);
-            if !complete {
-                return End::Interrupted;
-            }
-        }
-        if is_last {
-            self.progress.clear();
-        }
-        End::Passed
-    }
-
-    fn conclude(self, seed: Seed, tolerated: Option<u32>, end: End, begun: Instant) -> Found {
-        let Self { search, runner, bounds, digests, .. } = self;
-        let runs = digests.len();
-        let mut one = Search { cases: Cases::Given(vec![seed]), ..search.clone() };
-        let note = match (end, tolerated) {
-            (End::Failed, None) => "the run fails without any fault of the search".to_owned(),
-            (End::Failed, Some(held)) => {
-                format!("this counterexample is minimal: every plan with at most {held} faults passes")
-            }
-            (End::Passed, _) => {
-                let took = Duration::from_millis(begun.elapsed().as_millis() as u64);
-                format!("no counterexample with at most {} faults ({runs} plans, {took:?})", bounds.faults)
-            }
-            (End::Interrupted, held) => {
-                let held = held.unwrap_or_default();
-                // Only the last level continues where it was interrupted.
-                let fix = if held + 1 == bounds.faults { "run the test again to continue" } else { "allow more time" };
-                format!(
-                    "the time budget ended the search after {runs} plans, all with at most {held} faults passed; {fix}"
-                )
-            }
-        };
-        if end == End::Failed {
-            one.warnings.push(note);
-        } else if end == End::Interrupted {
-            search.state.ledger().miss(Obligation::Search, "", &|| note.clone());
-        } else if search.in_harness {
-            eprintln!("note: {note}");
-        }
-        let found = one.conclude(runner, &digests, None, begun.elapsed());
-        // A run that passed may turn out to be nondeterministic. Then nothing is known.
-        let sound = end == End::Failed || found.failure().is_none();
-        Found { tolerated: tolerated.filter(|_| sound), ..found }
     }
 }
 

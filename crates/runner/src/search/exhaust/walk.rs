@@ -1,11 +1,14 @@
-//! [`Walk`]: tries several faults at each point of one plain run. The points are crash points, or single faults at requests.
+//! [`Walk`]: tries several faults at each point of one plain run. The points are crash points, single faults at requests,
+//! races, or the plans of an exhaustive search.
 
 use std::io::Write as _;
+use std::ops::ControlFlow;
 use std::time::Instant;
 
 use super::progress::Progress;
 use super::{CausedFailure, End, declared_faults, plain};
 use crate::search::builder::Search;
+use crate::search::explore::{Limits, Round};
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
@@ -14,17 +17,12 @@ use crate::search::seeds::Cases;
 use tumult_base::judge::Obligation;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
-/// A batch of runs has whole points, and at least this many faults.
-pub(super) const BATCH: usize = 128;
-/// The same for each job of a walk that continues after a failure.
-const BATCH_PER_JOB: usize = 8;
-
 /// The index of a point, and of one of its faults.
 pub(super) type Trial = (usize, usize);
 
 /// The runs with the same number of faults.
 #[derive(Clone, Copy)]
-pub(super) struct Round {
+pub(super) struct Depth {
     pub(super) faults: u32,
     /// Whether it may skip the points that an interrupted search has tried.
     pub(super) can_resume: bool,
@@ -87,65 +85,56 @@ impl<'a> Walk<'a> {
     /// further points. Also returns the result of `follow` for each run.
     pub(super) fn run<T: Send + 'static>(
         &mut self,
-        Round { faults, can_resume }: Round,
+        Depth { faults, can_resume }: Depth,
         counts: &[usize],
         config_of: &(dyn Fn(Trial) -> SimConfig + Sync),
         follow: &(dyn Fn(&RunOutcome) -> T + Sync),
     ) -> (End, Vec<(Trial, T)>) {
-        let mut followed = vec![];
-        if self.digests[0].1.failure.is_some() {
+        let Self { search, runner, progress, digests, trials, test_failures, done, .. } = self;
+        let (search, runner, mut followed, mut has_failed) = (*search, *runner, vec![], false);
+        if digests[0].1.failure.is_some() {
             return (End::Failed, followed);
         }
         (self.total, self.can_resume) = (counts.len(), can_resume);
         if can_resume {
-            self.done = self.done.max(self.progress.resume(faults, counts.len()));
+            *done = progress.resume(faults, counts.len()).max(*done);
         }
-        self.search.state.plan(counts[self.done..].iter().sum());
-        let (resumed, unlimited, mut has_failed) = (self.done, self.runner.without_deadline(), false);
-        let mut limited = Runner { deadline: self.runner.deadline, ..self.runner.without_deadline() };
-        let batch = if limited.stops_at_failure { BATCH } else { BATCH_PER_JOB.saturating_mul(limited.jobs) };
-        for (point, count) in counts.iter().enumerate().skip(resumed) {
-            self.trials.extend((0..*count).map(|fault| (point, fault)));
-            let (before, end) = (self.digests.len(), 1 + self.trials.len());
-            if point > resumed && end - before < batch && point + 1 < counts.len() {
-                continue;
+        let first = digests.len() as u64;
+        // The first point ignores the time budget, so that each search checks something, and the next one goes on.
+        let exempt = first + counts.get(*done).map_or(0, |count| *count as u64);
+        trials.extend((*done..counts.len()).flat_map(|point| (0..counts[point]).map(move |fault| (point, fault))));
+        let trial = |number: u64| trials.get(number as usize - 1).copied();
+        let points_before = |number: u64| trial(number).map_or(counts.len(), |(point, _)| point);
+        search.state.plan(counts[*done..].iter().sum());
+        *done = points_before(first);
+        let digest = |number: u64, config: &SimConfig, outcome: RunOutcome| {
+            // The report is still far away.
+            if let Some(failure) = outcome.failure.as_ref().filter(|_| !runner.stops_at_failure) {
+                search.state.note_failure(&search.subject, config, failure);
             }
-            // The first point ignores the time budget, so that each search checks something, and the next one goes on.
-            let runner = if point == resumed { &unlimited } else { &limited };
-            let case = |n: u64| (n, config_of(self.trials[n as usize - 1]));
-            let keep = |config: &SimConfig, outcome: RunOutcome| {
-                // The report is still far away.
-                if let Some(failure) = outcome.failure.as_ref().filter(|_| !runner.stops_at_failure) {
-                    self.search.state.note_failure(&self.search.subject, config, failure);
-                }
-                (follow(&outcome), self.search.digest(before as u64, config, outcome))
-            };
-            let made = self.search.state.while_walking(|| runner.run_each(before as u64..end as u64, &case, &keep));
-            has_failed |= made.iter().any(|(_, (_, run))| run.failure.is_some());
-            // A run may have begun after the first one that the time budget has left out.
-            let complete = before + (before as u64..).zip(&made).take_while(|(n, (number, _))| n == number).count();
-            for (number, (result, digest)) in made {
-                let trial = self.trials[number as usize - 1];
-                followed.push((trial, result));
-                let failure = digest.test_failure.as_deref().cloned();
-                self.test_failures
-                    .extend(failure.map(|failure| CausedFailure::of(failure, &self.search.subject, &config_of(trial))));
-                self.digests.push((number, digest));
-            }
-            self.done = self.trials.get(complete - 1).map_or(point + 1, |(unfinished, _)| *unfinished);
-            self.progress.update(faults, self.done, self.total, can_resume && !has_failed, complete < end);
-            if complete < end || has_failed && self.runner.stops_at_failure {
-                break;
-            }
-            if has_failed {
-                limited.deadline.get_or_insert(Instant::now() + self.search.after_failure.unwrap_or_default());
-            }
-        }
-        if !has_failed && self.done < self.total {
+            let caused = outcome.executables.test.failure.clone();
+            let caused = caused.map(|failure| CausedFailure::of(failure, &search.subject, config));
+            (follow(&outcome), caused, search.digest(number, config, outcome))
+        };
+        let observe = &mut |number: u64, (result, caused, digest): (T, Option<CausedFailure>, RunDigest)| {
+            has_failed |= digest.failure.is_some();
+            followed.extend(trial(number).map(|trial| (trial, result)));
+            test_failures.extend(caused);
+            digests.push((number, digest));
+            *done = points_before(number + 1);
+            progress.update(faults, *done, counts.len(), can_resume && !has_failed, false);
+            ControlFlow::Continue(())
+        };
+        let case = &|number: u64| (number, config_of(trials[number as usize - 1]));
+        let round = Round { numbers: first..trials.len() as u64 + 1, case, digest: &digest, observe };
+        let limits = Limits { exempt, after_failure: search.after_failure, ..Limits::default() };
+        search.state.while_walking(|| runner.explore(round, limits));
+        if !has_failed && *done < counts.len() {
+            progress.update(faults, *done, counts.len(), can_resume, true);
             return (End::Interrupted, followed);
         }
         if can_resume || has_failed {
-            self.progress.clear();
+            progress.clear();
         }
         (if has_failed { End::Failed } else { End::Passed }, followed)
     }

@@ -183,6 +183,11 @@ impl Findings {
         self.list.order_by(Finding::rank);
     }
 
+    /// Returns whether none of the `others` needs an entry of its own.
+    pub(in crate::search) fn cover(&self, others: &[Finding]) -> bool {
+        others.iter().all(|other| self.list.iter().any(|finding| finding.covers(other)))
+    }
+
     /// Adds the cases of another shard.
     pub fn add_coverage(&mut self, other: &Coverage) {
         let is_same = |it: &&mut Coverage| (it.part, &it.work, &it.fault) == (other.part, &other.work, &other.fault);

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::padding::Padding;
 use super::runner::Runner;
 use super::snapshots::{Lineage, Snapshots};
-use super::starts::{STARTS, seed_of_run};
+use super::starts::seed_of_run;
 use super::worker::{RunRequest, START_LIMIT, SearchPosition, Worker};
 use tumult_base::Time;
 use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX};
@@ -43,7 +43,7 @@ pub(super) struct Isolator {
     pub(super) patience: Duration,
     /// Whether a run has requested its own process.
     asked: AtomicBool,
-    /// Workers without a current run, the one that was used last at the end. There are fewer than jobs and [`STARTS`] together.
+    /// Workers without a current run, the one that was used last at the end. There are fewer than jobs and kept starts together.
     idle: Mutex<Vec<(Worker, Lineage)>>,
     snapshots: Mutex<Snapshots>,
     cutoff: Mutex<Option<Instant>>,
@@ -83,15 +83,15 @@ impl Isolator {
         self.snapshots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes the idle worker with the latest snapshot for a run, if it may use one. A run that `keeps_start` leaves the
-    /// snapshots of the other starts alone.
-    fn worker(&self, config: Option<&SimConfig>, keeps_start: bool) -> Result<(Worker, Lineage), String> {
+    /// Takes the idle worker with the latest snapshot for a run, if it may use one. The run replaces the snapshots of
+    /// another start only if this number of `starts` is kept.
+    fn worker(&self, config: Option<&SimConfig>, starts: u64) -> Result<(Worker, Lineage), String> {
         if !FORKS {
             return Err("this requires Linux with glibc".into());
         }
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let latest = (0..idle.len()).filter_map(|n| Some((idle[n].1.latest_for(config?)?, n))).max();
-        let oldest = (idle.len() as u64 >= if keeps_start { STARTS } else { 1 }).then_some(0);
+        let oldest = (idle.len() as u64 >= starts).then_some(0);
         let chosen = latest.map(|(_, n)| n).or_else(|| idle.iter().rposition(|(_, kept)| kept.is_empty())).or(oldest);
         let worker = chosen.map(|n| idle.remove(n));
         drop(idle);
@@ -111,7 +111,7 @@ impl Isolator {
     }
 
     fn run_from_zero(&self, request: &RunRequest) -> Result<RunOutcome, String> {
-        let (mut worker, lineage) = self.worker(None, false)?;
+        let (mut worker, lineage) = self.worker(None, 1)?;
         self.ask(&mut worker, request).inspect(|_| self.release(worker, lineage))
     }
 }

@@ -63,6 +63,7 @@ const AUDIT: u64 = 27;
 const ARCHITECTURE: u64 = 28;
 /// An empty section after that of the site, which marks a crash that follows a rewrite.
 const FOLLOWS_REWRITE: u64 = 29;
+const ONLY_FLOW: u64 = 30;
 
 /// Stands between the part and the work in the section of the site.
 const SEPARATOR: &str = ": ";
@@ -101,6 +102,8 @@ pub(crate) struct Token {
     pub(crate) site: Option<FaultSite>,
     /// Set if the run is compared with an undisturbed one.
     pub(crate) audit: Option<Audit>,
+    /// The only client that sends its flow.
+    pub(crate) only_flow: Option<String>,
     /// The trace hash of the run from which the token was made.
     pub(crate) trace: Option<TraceHash>,
     /// The executables and libraries of that run.
@@ -143,6 +146,7 @@ impl Token {
             must_pass: false,
             site: None,
             audit: None,
+            only_flow: None,
             trace: None,
             files: FileHashes::default(),
             situation: None,
@@ -182,6 +186,7 @@ impl Token {
             must_pass,
             site: config.search.site.clone(),
             audit,
+            only_flow: config.search.only_flow.clone(),
             ..Self::new(test, config.seed, config.schedule)
         }
     }
@@ -190,7 +195,7 @@ impl Token {
     pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         let run = |t: &Self| (t.test.clone(), t.seed, t.plan.clone(), t.rate, t.schedule, t.choices.clone());
         let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism, t.must_pass, t.audit);
-        run(self) == run(other) && options(self) == options(other)
+        run(self) == run(other) && options(self) == options(other) && self.only_flow == other.only_flow
     }
 
     /// Returns the settings of the token's run, based on `config`, the settings of the search.
@@ -214,6 +219,7 @@ impl Token {
             must_pass: self.must_pass,
             site: self.site.clone(),
             audit: self.audit,
+            only_flow: self.only_flow.clone(),
             ..config.search.clone()
         };
         Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
@@ -282,6 +288,7 @@ impl fmt::Display for Token {
             (SITE, self.site.as_ref().map(|it| format!("{}{SEPARATOR}{}", it.part, it.work).into_bytes())),
             (FOLLOWS_REWRITE, self.site.as_ref().filter(|it| it.follows_rewrite).map(|_| vec![])),
             (AUDIT, self.audit.map(|it| postcard::to_vec(&it).expect("it is serializable"))),
+            (ONLY_FLOW, self.only_flow.clone().map(String::into_bytes)),
             (ARCHITECTURE, (self.architecture != USUAL_ARCHITECTURE).then(|| self.architecture.clone().into_bytes())),
         ] {
             if let Some(bytes) = section {
@@ -386,6 +393,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             }
             FOLLOWS_REWRITE => token.site.as_mut()?.follows_rewrite = true,
             AUDIT => token.audit = Some(postcard::from_bytes(bytes).ok()?),
+            ONLY_FLOW => token.only_flow = Some(std::str::from_utf8(bytes).ok()?.into()),
             ARCHITECTURE => std::str::from_utf8(bytes).ok()?.clone_into(&mut token.architecture),
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),

@@ -41,6 +41,7 @@ fn token_round_trips_through_text() {
         realism: Some(tumult_kernel::Realism::Typical),
         keeps_start_up: true,
         site: Some(FaultSite { part: "a b".into(), work: "c: d".into(), follows_rewrite: true }),
+        only_flow: Some("a user".into()),
         ..token()
     };
     for t in [token(), full] {

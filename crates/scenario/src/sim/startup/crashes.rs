@@ -70,11 +70,17 @@ impl Sim {
 
     /// Begins to collect the crash points of the start-up, if the search wants them.
     pub(super) fn survey_start_up(&self) {
-        if let Some(states) = self.config.search.crash_states.filter(|_| self.startup.crashes.is_searched) {
-            let disks = &mut self.run.world.borrow_mut().disks;
-            disks.collect_crash_points(states);
-            disks.begin_crash_points();
+        if self.startup.crashes.is_searched {
+            self.collect_crash_points();
+            self.run.world.borrow_mut().disks.begin_crash_points();
         }
+    }
+
+    /// Begins to collect crash points, if the search wants them. An audit needs none of ready-made servers, which have many.
+    pub(in crate::sim) fn collect_crash_points(&self) {
+        let Some(states) = self.config.search.crash_states else { return };
+        let skipped = self.config.search.audit.map_or_default(|_| self.dependencies());
+        self.run.world.borrow_mut().disks.collect_crash_points(states, &skipped);
     }
 
     /// Keeps the crash points of the start-up, which ends now.

@@ -14,8 +14,9 @@ use std::time::Duration;
 
 use tumult_base::VecMap;
 use tumult_oracle::{Look, Question, Round, Schedule};
-use tumult_scenario::audit::{self, Flow, Pass, Reading};
-use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
+use tumult_scenario::audit::{self, Audit, Flow, Pass, Reading};
+use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::sim::{PlannedFaultInternals as _, SimConfig, SimInternals as _};
 use tumult_sim::{Observed, Sim, Time, time};
 
 use super::definition::{Client, Definition, Request};
@@ -40,6 +41,7 @@ pub(super) struct Record {
     pub(super) passes: BTreeMap<u64, PassState>,
     /// In a reference, the passes that it must send.
     pub(super) script: Option<Schedule>,
+    pub(super) pace: Pace,
     /// Whether it answers questions after its last request.
     pub(super) is_questioned: bool,
     /// Whether the workload is over, and failures of the flow are the system's last word.
@@ -51,6 +53,17 @@ pub(super) struct Record {
     is_idle: bool,
     replies: VecMap<Question, Reading>,
     watched: WatchedReads,
+}
+
+/// The passes that a client sends, unless it has a script.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Pace {
+    #[default]
+    Usual,
+    /// See [`Flow::is_hurried`].
+    Hurried,
+    /// It sends none, because the run is about another flow.
+    Resting,
 }
 
 /// The round of questions that a client must ask now.
@@ -105,38 +118,66 @@ fn reading_of(Failed { reason, text }: &Failed) -> Reading {
     Reading { answer, text: text.clone() }
 }
 
-impl Record {
+impl Results {
+    fn streak(&self) -> usize {
+        Pass::streak(self.client.request.0.len(), self.audit.pace == Pace::Hurried)
+    }
+
+    /// Returns the passes that decide whether the flow works, the latest first.
+    fn last_passes(&self) -> impl Iterator<Item = &Pass> {
+        self.audit.passes.values().rev().take(self.streak()).map(|state| &state.pass)
+    }
+
     /// Returns the latest failure, unless the flow works.
     fn failure(&self) -> Option<&Reading> {
-        self.passes.values().rev().take(Pass::STREAK).find_map(|state| state.pass.failure.as_ref())
+        self.last_passes().find_map(|pass| pass.failure.as_ref())
+    }
+
+    /// Returns whether the flow has worked since a time, with at most a latency.
+    fn works_since(&self, since: Time, latency: Duration) -> bool {
+        let is_good = |pass: &&Pass| {
+            let is_fast = pass.sent.iter().all(|sent| sent.end - sent.start <= latency);
+            pass.failure.is_none() && pass.sent[0].start > since && is_fast
+        };
+        self.audit.pace == Pace::Resting || self.last_passes().filter(is_good).count() == self.streak()
     }
 }
 
-/// Lets the clients follow a schedule. Unless the file has checks that need the phases, these end once all flows work again.
+/// Lets the search instruct the clients. Unless the file has checks that need the phases, these end once all flows work again.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
     let with_process = |results: &Observed<Results>| (process_of(sim, results).0, results.clone());
-    let followers: Vec<_> = clients.iter().map(with_process).collect();
+    let with_processes: Vec<_> = clients.iter().map(with_process).collect();
+    sim.audit_state().instruct = Some(Box::new(move |config| instruct(&with_processes, config)));
     // A client begins half an interval after its setup.
     let shortest = definition.clients().map(|(_, client)| client.every.0).min();
-    sim.audit_state().time_before_passes = shortest.map_or_default(|every| every * 2 / 5);
-    sim.audit_state().follow = Some(Box::new(move |schedule, timing| {
-        for (process, results) in &followers {
-            expiry::begin(results, *process, timing);
-            let mut script = schedule.clone();
+    sim.audit_state().time_before_passes =
+        shortest.map_or_default(|every| (every * 2 / 5).min(definition.phases.baseline() / 2));
+    if !definition.has_checks() && !clients.is_empty() {
+        sim.audit_state().works_since = Some(Box::new(move |since, latency| {
+            clients.iter().all(|results| results.read(|results| results.works_since(since, latency)))
+        }));
+    }
+}
+
+/// Gives the clients, each with its number, their schedules. Lets the others rest if the run has only one flow.
+fn instruct(clients: &[(u32, Observed<Results>)], config: &SimConfig) {
+    let search = &config.search;
+    let has_name = |results: &Observed<Results>, name: &str| results.read(|results| results.client.name == name);
+    // The file may have changed since a token was made.
+    let only = search.only_flow.as_deref().filter(|name| clients.iter().any(|(_, results)| has_name(results, name)));
+    let is_disturbed = config.plan.iter().flatten().any(PlannedFault::is_searched);
+    for (process, results) in clients {
+        let pace = match only {
+            Some(name) if !has_name(results, name) => Pace::Resting,
+            Some(_) if is_disturbed && search.audit == Some(Audit::Brief) => Pace::Hurried,
+            _ => Pace::Usual,
+        };
+        results.update(|results| results.audit.pace = pace);
+        if let Some(mut script) = search.schedule.as_deref().cloned() {
+            expiry::begin(results, *process, search.timing.as_deref());
             script.passes.retain(|pass| pass.client == *process);
             results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
         }
-    }));
-    let works = |Results { audit, .. }: &Results, since: Time, latency: Duration| {
-        let first = audit.passes.values().nth_back(Pass::STREAK - 1);
-        let mut steps = audit.passes.values().rev().take(Pass::STREAK).flat_map(|state| &state.pass.sent);
-        audit.failure().is_none()
-            && first.is_some_and(|state| state.pass.sent[0].start > since)
-            && steps.all(|sent| sent.end - sent.start <= latency)
-    };
-    if !definition.has_checks() && !clients.is_empty() {
-        sim.audit_state().works_since =
-            Some(Box::new(move |since, latency| clients.iter().all(|it| it.read(|it| works(it, since, latency)))));
     }
 }
 
@@ -154,7 +195,7 @@ pub(super) fn await_recovery(sim: &mut Sim, clients: &[&Observed<Results>]) {
     let start = sim.now();
     let is_recovering = |results: &Results, now: Time| {
         let is_pending = results.begun == 0 || results.waiting.values().any(|begun| *begun <= start);
-        (is_pending || results.audit.failure().is_some()) && now < start + audit.recovery() + results.client.every.0
+        (is_pending || results.failure().is_some()) && now < start + audit.recovery() + results.client.every.0
     };
     while clients.iter().any(|it| it.read(|results| is_recovering(results, sim.now())))
         && sim.advance_in_audit(sim.now() + POLL)
@@ -164,9 +205,9 @@ pub(super) fn await_recovery(sim: &mut Sim, clients: &[&Observed<Results>]) {
 /// Repeats the setup of a client that is denied after the faults, because many services keep their sessions in memory.
 /// Returns whether it has done so.
 pub(super) fn log_in_again(client: &Client, results: &Observed<Results>) -> bool {
-    let is_due = results.read(|Results { audit, .. }| {
+    let is_due = results.read(|results @ Results { audit, .. }| {
         audit.is_recovering
-            && audit.failure().is_some_and(|failure| failure.answer.is_denial())
+            && results.failure().is_some_and(|failure| failure.answer.is_denial())
             && audit.logged_in_at.is_none_or(|at| time::now() > at + LOGIN_PAUSE)
     });
     if is_due {
@@ -218,6 +259,7 @@ pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observ
                 steps,
                 passes: audit.passes.values().map(|state| state.pass.clone()).chain(failed_setup(results)).collect(),
                 interval: client.every.0,
+                is_hurried: audit.pace == Pace::Hurried,
                 replies: audit.replies.clone(),
                 has_repetitions: audit.passes.values().any(|state| state.has_repetitions),
             }

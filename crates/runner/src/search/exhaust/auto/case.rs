@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::Aim;
 use super::crashes::Crash;
+use crate::search::exhaust::requests::SHORT;
 use crate::search::findings::{Finding, Part, Stop};
 use crate::search::token::Token;
 use tumult_scenario::fault::{PlannedFault, What};
@@ -19,6 +20,8 @@ pub(in crate::search::exhaust) struct Case {
     pub(super) work: String,
     /// Its fault, in words that follow "if".
     pub(super) condition: String,
+    /// Equal for the faults that disturb their work in a similar way.
+    pub(super) likeness: String,
     pub(super) config: SimConfig,
     /// Set if it is a crash point.
     pub(super) crash: Option<Arc<Crash>>,
@@ -29,7 +32,14 @@ pub(in crate::search::exhaust) struct Case {
 
 impl Case {
     pub(in crate::search::exhaust) fn new(part: Part, work: String, condition: String, config: SimConfig) -> Self {
-        let mut case = Self { part, work, condition, config, crash: None, aim: None, is_in_first_pass: false };
+        let likeness = config
+            .plan
+            .iter()
+            .flatten()
+            .last()
+            .map_or_default(|fault| format!("{} {:?}", fault.what.kind(), stop_of(fault)));
+        let mut case =
+            Self { part, work, condition, likeness, config, crash: None, aim: None, is_in_first_pass: false };
         if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
             case.part = Part::Startup;
         }
@@ -38,8 +48,8 @@ impl Case {
         case
     }
 
-    pub(in crate::search::exhaust) fn with_aim(self, aim: Option<Aim>) -> Self {
-        Self { aim, ..self }
+    pub(in crate::search::exhaust) fn with_traits(self, aim: Option<Aim>, likeness: String) -> Self {
+        Self { likeness, aim, ..self }
     }
 
     /// Returns the case of a token, based on `config`, the settings of the search.
@@ -49,6 +59,7 @@ impl Case {
             part: Part::Pins,
             work: ANY_WORK.into(),
             condition: "the pinned run is repeated".into(),
+            likeness: String::new(),
             config,
             crash: None,
             aim: None,
@@ -65,6 +76,21 @@ impl Case {
     /// Returns the faults that the search has added.
     pub(super) fn faults(&self) -> impl Iterator<Item = &PlannedFault> {
         self.config.plan.iter().flatten().filter(|fault| fault.is_searched())
+    }
+
+    /// Estimates its real time with its references, in that of a race.
+    pub(super) fn cost(&self) -> u32 {
+        /// The cost of starting one machine, and the factor by which a long fault prolongs the workload.
+        const START: u32 = 10;
+        const LONG_FAULT: u32 = 4;
+        let workload = match (self.part, &self.config.search.only_flow) {
+            (Part::Races, _) => 1,
+            (_, Some(_)) => 3,
+            (_, None) => 8,
+        };
+        let is_long = self.faults().any(|fault| fault.lasts > Some(SHORT));
+        let stops = self.faults().filter(|fault| stop_of(fault) != Stop::None).count() as u32;
+        workload * if is_long { LONG_FAULT } else { 1 } + START * (stops + u32::from(self.part == Part::Startup))
     }
 
     /// Returns whether its fault disturbs no other work.

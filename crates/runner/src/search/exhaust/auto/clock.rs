@@ -34,8 +34,13 @@ impl Clock {
     }
 
     /// Returns the instant from which no case begins.
-    pub(super) fn deadline(&self, is_in_first_pass: bool) -> Option<Instant> {
-        self.limit.or_else(|| (!is_in_first_pass).then(|| self.begun + TIME))
+    pub(super) fn deadline(&self) -> Instant {
+        self.limit.unwrap_or(self.begun + TIME)
+    }
+
+    /// Returns whether the first pass goes on after the deadline.
+    pub(super) const fn finishes_first_pass(&self) -> bool {
+        self.limit.is_none()
     }
 }
 
@@ -49,10 +54,10 @@ mod tests {
         let deadlines = |limit: Option<Instant>| {
             let mut clock = Clock { begun, limit, cutoff: None };
             clock.reserve(run_time);
-            [true, false].map(|is_in_first_pass| clock.deadline(is_in_first_pass))
+            (clock.finishes_first_pass(), clock.deadline())
         };
-        assert_eq!(deadlines(None), [None, Some(begun + TIME)]);
-        assert_eq!(deadlines(Some(begun + 5 * run_time)), [Some(begun + 4 * run_time); 2]);
-        assert_eq!(deadlines(Some(begun + run_time)), [Some(begun + run_time * 3 / 4); 2]);
+        assert_eq!(deadlines(None), (true, begun + TIME));
+        assert_eq!(deadlines(Some(begun + 5 * run_time)), (false, begun + 4 * run_time));
+        assert_eq!(deadlines(Some(begun + run_time)), (false, begun + run_time * 3 / 4));
     }
 }

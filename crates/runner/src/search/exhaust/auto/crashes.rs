@@ -37,8 +37,11 @@ impl Crash {
     }
 }
 
-/// Returns the cases at the `points` of each distinct piece of work. A few of each come before many of any.
-pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
+/// The pieces of work that have their cases, each by its process, its name and its number of points.
+pub(super) type Pieces = BTreeSet<((u32, String), usize)>;
+
+/// Returns the cases at the `points` of each piece of work that is not `known`. A few of each come before many of any.
+pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pieces) -> Vec<Case> {
     let time = |point: &Point| point.at.moment.time().unwrap_or(survey.run.ended_at);
     points.retain(|point| {
         is_tested(survey, point.at.process) && survey.focus.includes_moment(point.at.process, time(point))
@@ -48,12 +51,12 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
     let named: Vec<_> = points.iter().map(|point| (work(point), point)).collect();
     let pieces =
         named.chunk_by(|(one, a), (next, b)| one == next && (b.is_of_start_up || time(b) <= time(a) + PAUSE_MAX));
-    let (mut known, mut ranked) = (BTreeSet::new(), vec![]);
+    let mut ranked = vec![];
     for piece in pieces {
         let work = &piece[0].0;
         // The same work with another number of changes may have done something rare, such as a checkpoint.
-        let variant = known.range((work, 0)..(work, usize::MAX)).count();
-        if !known.insert((work, piece.len())) {
+        let variant = known.range((work.clone(), 0)..(work.clone(), usize::MAX)).count();
+        if !known.insert((work.clone(), piece.len())) {
             continue;
         }
         let mut chosen = spread(piece);
@@ -63,7 +66,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>) -> Vec<Case> {
         let first = chosen.iter().map(|(_, (_, point))| urgency(point)).max();
         for (pass, (_, point)) in chosen {
             let (pass, is_first) =
-                (variant + pass + usize::from(is_tried_late(&point.at)), Some(urgency(point)) == first);
+                (variant + pass + usize::from(is_tried_late(&point.at)), variant == 0 && Some(urgency(point)) == first);
             let cases = at_point(survey, point, &work.1, occasion(survey, work, time(point)));
             ranked.extend(cases.map(|(turn, mut case)| {
                 case.aim.take_if(|_| !is_first);

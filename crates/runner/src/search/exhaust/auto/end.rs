@@ -28,7 +28,7 @@ impl Auto<'_> {
     /// Returns the result. `runner` lets a run pass that has the bug which a failure mode expects.
     pub(super) fn conclude(mut self, runner: &Runner<'_>) -> Found {
         let (search, worst, unfinished) = (self.search, self.worst().cloned(), self.why_unfinished());
-        self.findings.coverage = self.schedule.coverage();
+        self.findings.coverage = self.schedule.coverage(&self.done);
         if let Some(expected) = worst.as_ref().filter(|_| runner.symptoms.is_some()) {
             let config = Case::of_finding(expected, &runner.config).config;
             self.passed.push((self.runs, search.digest(0, &config, runner.run_one(&config, false, Padding::NONE))));
@@ -67,18 +67,28 @@ impl Auto<'_> {
         Found { findings: Some(self.findings), ..found }
     }
 
+    /// Lets Ctrl-C and `SIGTERM` print the findings so far. The bug that a failure mode expects is no news.
+    pub(super) fn prepare_for_signal(&self) {
+        if self.search.in_harness && self.search.bug.is_none() {
+            let (test, headline) = (&self.search.subject.path, self.findings.headline());
+            let list: String =
+                self.findings.list.iter().flat_map(|finding| ["\n".into(), finding.to_string()]).collect();
+            self.last_words
+                .set(visible(&format!("\n{test}: interrupted after {headline}; run it again to continue\n{list}")));
+        }
+    }
+
     /// Says why the cases that have run do not suffice for a pass.
     fn why_unfinished(&self) -> Option<String> {
-        let [left, all] = self.schedule.first_pass();
+        let (tried, all) = (self.done.tried, self.schedule.first_pass);
         // Each further search would end at the same case.
-        if self.runs == 1 && self.schedule.remaining() > 0 {
+        if self.runs == 1 && tried < self.schedule.cases.len() {
             return Some(NO_CASE.into());
         }
-        let needed = roughly(self.schedule.time_for(left).filter(|_| left > 0)?);
+        let needed = roughly(self.schedule.time_until(all, &self.done).filter(|_| tried < all)?);
         Some(format!(
-            "the time ended after {} of the {} of the first pass, and the rest needs {needed}; run it again to continue, \
+            "the time ended after {tried} of the {} of the first pass, and the rest needs {needed}; run it again to continue, \
              or allow more time",
-            all - left,
             counted(all, "case")
         ))
     }

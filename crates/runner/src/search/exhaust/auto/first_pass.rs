@@ -23,13 +23,21 @@ pub(in crate::search::exhaust) struct Aim {
     pub(in crate::search::exhaust) data: VecSet<String>,
 }
 
-/// Marks the first case with each aim in each piece of work.
+/// Marks the first case with each aim in each piece of work. A write that occurs only beside other flows counts separately.
 pub(super) fn choose<'a>(cases: impl Iterator<Item = &'a mut Case>) {
     let mut known = VecSet::new();
     for case in cases {
         let Some(Aim { fault, data }) = case.aim.take() else { continue };
         // A start can create hundreds of tables, and each of its cases runs from scratch.
         let data = (case.part != Part::Startup).then_some(data);
-        case.is_in_first_pass = known.insert((case.part, case.work.clone(), fault, data));
+        let is_single = case.config.search.only_flow.is_some();
+        case.is_in_first_pass = known.insert((case.part, case.work.clone(), fault, data, is_single));
     }
+}
+
+/// Returns the cases that a first pass would have, as cases of the second.
+pub(in crate::search::exhaust) fn for_second_pass(mut cases: Vec<Case>) -> Vec<Case> {
+    choose(cases.iter_mut());
+    cases.retain_mut(|case| std::mem::take(&mut case.is_in_first_pass));
+    cases
 }

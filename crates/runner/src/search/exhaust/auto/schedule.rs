@@ -1,39 +1,45 @@
-//! [`Schedule`]: gives each part a share of the real time, within the first pass and then after it. The order within a part
-//! does not depend on it.
+//! [`Schedule`]: the order of all cases. It follows from the undisturbed runs alone, and not from real time.
+//!
+//! The first pass comes first. Within each pass, the parts take turns by their shares and by the estimated costs of their
+//! cases. Within a part, the cases that resemble the fewest earlier ones come first, and of these the cheap ones.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use tumult_base::{VecMap, VecSet};
+use tumult_base::{OrderBy, VecMap, VecSet};
 
 use super::Case;
 use crate::search::findings::{Coverage, Part};
+use crate::search::seeds::Shard;
 
-/// Each part counts as if it had had the time of this many undisturbed runs, so those with a larger share begin earlier.
-const HEAD_START: u32 = 3;
-/// Maximum number of cases in a turn, for each job.
-const TURN_MAX: usize = 8;
-
-/// The progress of one part.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Done {
-    tried: usize,
-    /// The indexes of the cases with a finding.
-    failed: VecSet<usize>,
-    spent: Duration,
-}
+/// The cost of the cases of a part that run in a row, and so can share their snapshots.
+const TURN: u32 = 24;
 
 pub(super) struct Schedule {
-    cases: VecMap<Part, Vec<Case>>,
-    done: VecMap<Part, Done>,
-    head_start: Duration,
+    pub(super) cases: Vec<Case>,
+    /// The number of the cases in the first pass.
+    pub(super) first_pass: usize,
+    /// The cost of the cases before each index, and of all.
+    costs: Vec<u32>,
+}
+
+/// The progress through a schedule.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Done {
+    /// The number of the cases that have run.
+    pub(super) tried: usize,
+    /// The indexes of those with a finding.
+    pub(super) failed: VecSet<usize>,
+    /// Their real time.
+    pub(super) spent: Duration,
 }
 
 /// Returns the weight of a part. Random cases mostly repeat what the directed ones find sooner.
-const fn share(part: Part) -> u32 {
+const fn share(part: Part) -> u64 {
     match part {
-        Part::Pins => u32::MAX,
+        Part::Pins => u64::MAX,
         Part::Requests => 8,
         Part::Races | Part::CrashPoints => 6,
         Part::Startup | Part::Operations => 4,
@@ -41,84 +47,60 @@ const fn share(part: Part) -> u32 {
     }
 }
 
+/// Orders the cases of each part and pass. Among equals, they keep their order.
+fn by_novelty(mut cases: Vec<Case>) -> Vec<Case> {
+    cases.order_by(|case| !case.is_in_first_pass);
+    let mut alike = BTreeMap::<(Part, String, String), u32>::new();
+    ordered(cases, |case| {
+        let count = alike.entry((case.part, case.work.clone(), case.likeness.clone())).or_default();
+        *count += 1;
+        // Each round has twice as many of a kind, which share their references.
+        let round = if case.is_in_first_pass { 0 } else { count.ilog2() };
+        (case.part.is_directed() && case.part != Part::Pins).then(|| (round, case.cost()))
+    })
+}
+
+/// Puts the first pass first, and lets the parts of each pass take turns.
+fn in_turns(cases: Vec<Case>) -> Vec<Case> {
+    let mut spent = VecMap::<(bool, Part), u32>::new();
+    ordered(cases, |case| {
+        let spent = spent.get_or_default((case.is_in_first_pass, case.part));
+        let turn = (u64::from(*spent / TURN + 1) << 16) / share(case.part);
+        *spent += case.cost();
+        (!case.is_in_first_pass, turn, case.part)
+    })
+}
+
+/// Sorts by a key that may depend on the earlier cases.
+fn ordered<K: Ord + Copy>(cases: Vec<Case>, mut key: impl FnMut(&Case) -> K) -> Vec<Case> {
+    let mut keyed: Vec<(K, Case)> = cases.into_iter().map(|case| (key(&case), case)).collect();
+    keyed.order_by(|(key, _)| *key);
+    keyed.into_iter().map(|(_, case)| case).collect()
+}
+
 impl Schedule {
-    /// `run_time` is the duration of the undisturbed run.
-    pub(super) fn new(cases: VecMap<Part, Vec<Case>>, run_time: Duration) -> Self {
-        let done = cases.keys().map(|part| (*part, Done::default())).collect();
-        Self { cases, done, head_start: run_time * HEAD_START }
+    /// Orders the cases, and keeps those of a `shard`.
+    pub(super) fn new(cases: Vec<Case>, shard: Shard) -> Self {
+        let cases = shard.select(in_turns(by_novelty(cases)));
+        let mut costs = vec![0];
+        for case in &cases {
+            costs.push(costs[costs.len() - 1] + case.cost());
+        }
+        Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, costs }
     }
 
-    pub(super) const fn done(&self) -> &VecMap<Part, Done> {
-        &self.done
+    /// Estimates the time until the cases before `end` have run, once any has.
+    pub(super) fn time_until(&self, end: usize, Done { tried, spent, .. }: &Done) -> Option<Duration> {
+        let (behind, ahead) = (self.costs[*tried], self.costs[end].saturating_sub(self.costs[*tried]));
+        (behind > 0).then(|| spent.mul_f64(f64::from(ahead) / f64::from(behind)))
     }
 
-    pub(super) fn resume(&mut self, done: VecMap<Part, Done>) {
-        self.done.extend(done);
-    }
-
-    fn rest(&self, part: Part) -> &[Case] {
-        self.cases[&part].get(self.done[&part].tried..).unwrap_or_default()
-    }
-
-    pub(super) fn remaining(&self) -> usize {
-        self.cases.keys().map(|part| self.rest(*part).len()).sum()
-    }
-
-    pub(super) fn remaining_directed(&self) -> usize {
-        self.cases.keys().filter(|part| part.is_directed()).map(|part| self.rest(*part).len()).sum()
-    }
-
-    /// Returns the number of cases of the first pass that have not run, and of all its cases.
-    pub(super) fn first_pass(&self) -> [usize; 2] {
-        let count = |cases: &[Case]| cases.partition_point(|case| case.is_in_first_pass);
-        let left = self.cases.keys().map(|part| count(self.rest(*part))).sum();
-        [left, self.cases.values().map(|cases| count(cases)).sum()]
-    }
-
-    /// Returns the number of cases that have run.
-    pub(super) fn tried(&self) -> usize {
-        self.done.values().map(|done| done.tried).sum()
-    }
-
-    /// Estimates the time for this number of further cases, once one has run.
-    pub(super) fn time_for(&self, cases: usize) -> Option<Duration> {
-        let spent: Duration = self.done.values().map(|done| done.spent).sum();
-        (self.tried() > 0).then(|| spent.mul_f64(cases as f64 / self.tried() as f64))
-    }
-
-    /// Returns the unfinished part that has had the least of its share.
-    pub(super) fn next(&self) -> Option<Part> {
-        let unfinished = self.cases.keys().copied().filter(|part| !self.rest(*part).is_empty());
-        let used = |part: &Part| (self.done[part].spent + self.head_start) / share(*part);
-        unfinished.min_by_key(|part| (!self.rest(*part)[0].is_in_first_pass, used(part)))
-    }
-
-    /// Returns the cases of the next turn of a part. Later turns are longer, which keeps the `jobs` busy.
-    pub(super) fn turn(&self, part: Part, jobs: usize) -> &[Case] {
-        let (rest, len) = (self.rest(part), (self.done[&part].tried / 2).clamp(jobs, jobs.saturating_mul(TURN_MAX)));
-        let mut passes =
-            rest[..len.min(rest.len())].chunk_by(|one, next| one.is_in_first_pass == next.is_in_first_pass);
-        passes.next().unwrap_or_default()
-    }
-
-    /// Counts the next case of a part.
-    pub(super) fn count(&mut self, part: Part, has_finding: bool) {
-        let done = self.done.get_or_default(part);
-        done.failed.extend(has_finding.then_some(done.tried));
-        done.tried += 1;
-    }
-
-    pub(super) fn charge(&mut self, part: Part, time: Duration) {
-        self.done.get_or_default(part).spent += time;
-    }
-
-    pub(super) fn coverage(&self) -> Vec<Coverage> {
+    pub(super) fn coverage(&self, done: &Done) -> Vec<Coverage> {
         let mut all = VecMap::<(Part, &str, String), [u64; 4]>::new();
-        for (index, case) in self.cases.values().flat_map(|cases| cases.iter().enumerate()) {
+        for (index, case) in self.cases.iter().enumerate() {
             let fault = case.faults().next().filter(|_| case.part.is_directed());
             let fault = fault.map_or_else(|| "random".into(), |fault| fault.what.kind().to_string());
-            let ([planned, tried, failed, left], done) =
-                (all.get_or_default((case.part, &case.work, fault)), &self.done[&case.part]);
+            let [planned, tried, failed, left] = all.get_or_default((case.part, &case.work, fault));
             *planned += 1;
             *tried += u64::from(index < done.tried);
             *failed += u64::from(done.failed.contains(&index));
@@ -129,5 +111,37 @@ impl Schedule {
                 Coverage { part, work: work.to_owned(), fault, planned, tried, failed, first_pass_left }
             };
         all.into_iter().map(row).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_scenario::sim::SimConfig;
+
+    fn case(part: Part, work: &str, fault: &str) -> Case {
+        let config = SimConfig { plan: Some(format!("e1 at 1s {fault}").parse().unwrap()), ..SimConfig::default() };
+        Case::new(part, work.into(), format!("{work} {fault}"), config)
+    }
+
+    fn order(cases: Vec<Case>) -> Vec<String> {
+        Schedule::new(cases, Shard::WHOLE).cases.into_iter().map(|case| case.condition).collect()
+    }
+
+    #[test]
+    fn first_pass_comes_first_and_then_the_cases_that_resemble_no_earlier_one() {
+        let of = |work, fault| case(Part::Requests, work, fault);
+        let first = Case { is_in_first_pass: true, ..of("a", "kill x") };
+        assert_eq!(
+            order(vec![of("a", "kill y"), of("b", "kill x"), of("b", "kill y"), of("a", "reset x"), first]),
+            ["a kill x", "a reset x", "b kill x", "a kill y", "b kill y"]
+        );
+    }
+
+    #[test]
+    fn parts_take_turns_by_their_shares() {
+        let many = |part, work| std::iter::repeat_with(move || case(part, work, "reset x")).take(200);
+        let cases = order(many(Part::Random, "random").chain(many(Part::Requests, "request")).collect());
+        assert_eq!(cases[..135].iter().filter(|case| case.starts_with("random")).count(), 15);
     }
 }

@@ -54,11 +54,14 @@ impl Auto<'_> {
         (config, run): (&SimConfig, Option<RunDigest>),
     ) -> (Finding, Box<Failed>) {
         let (search, runs) = (self.search, finding.runs);
-        let runner = Runner { wanted: Some(finding.key.clone()), ..self.runner.without_stopping(self.runner.deadline) };
+        let runner = Runner {
+            wanted: Some(finding.key.clone()),
+            ..self.examiner.runner.without_stopping(self.examiner.runner.deadline)
+        };
         let alone = Search { state: Arc::default(), ..search.with_one_seed() };
         let (mut finding, run) = if let Some((case, run)) = Self::shrunk(&runner, case, config, &finding.key) {
             let failure = run.failure.as_ref().expect("it has the symptom");
-            let mut smaller = self.of_failure(&case, &run, failure);
+            let mut smaller = self.examiner.of_failure(&case, &run, failure);
             smaller.key.grow_to(&finding.key);
             let standing = search.known.standing_of(&smaller.key).unwrap_or(Standing::New);
             (Finding { standing, runs, ..smaller }, alone.digest(0, &case.config, run))

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use super::case::{Case, stop_of};
+use super::crashes::Pieces;
+use super::single_flows::SingleFlow;
 use super::{crashes, first_pass, pins, random};
 use crate::search::builder::Search;
 use crate::search::exhaust::crash_points::Point;
@@ -42,13 +44,31 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// Returns the cases of this machine, those of each part in their order.
-    pub(super) fn cases(&self, runner: &Runner<'_>, points: Result<Vec<Point>, String>) -> VecMap<Part, Vec<Case>> {
+    /// Returns all cases, those of each part in their order. This survey has all flows and these crash `points`, and the
+    /// `singles` have one each.
+    pub(super) fn cases(
+        &self,
+        runner: &Runner<'_>,
+        points: Result<Vec<Point>, String>,
+        races: Vec<Case>,
+        mut singles: Vec<SingleFlow>,
+    ) -> Vec<Case> {
+        let own_points: Vec<_> = singles.iter_mut().map(|single| Point::take_all(&mut single.run)).collect();
+        let singles: Vec<_> =
+            singles.iter().map(|single| Survey::new(self.search, &single.config, &single.run)).collect();
+        let [requests, mut operations] = self.search.request_cases(self, &singles);
+        operations.extend(random::outages(self));
+        let (mut pieces, mut crashes) = (Pieces::new(), vec![]);
+        for (single, points) in singles.iter().zip(own_points) {
+            crashes.extend(crashes::cases(single, points.unwrap_or_default(), &mut pieces));
+        }
         let points =
             points.inspect_err(|name| self.omit(&format!("crash points, since the disk of {name} takes no time")));
-        let [requests, mut operations] = self.search.request_cases(self);
-        operations.extend(random::outages(self));
-        let (races, crashes) = (self.search.race_cases(runner, self), crashes::cases(self, points.unwrap_or_default()));
+        for mut case in crashes::cases(self, points.unwrap_or_default(), &mut pieces) {
+            // Among concurrent flows, a change can be ascribed to a read that has none by itself.
+            case.aim.take_if(|_| singles.iter().any(|single| single.sends_read(&case.work)));
+            crashes.push(case);
+        }
         let mut ranked = vec![];
         for list in [requests, races, crashes, operations, random::plans(self), random::seeds(self, runner)] {
             // Three searches take turns within the startup.
@@ -60,13 +80,13 @@ impl<'a> Survey<'a> {
             }
         }
         first_pass::choose(ranked.iter_mut().map(|(_, case)| case));
-        ranked.order_by(|(rank, case)| (case.part, !case.is_in_first_pass, *rank));
-        let all = pins::restrict(self.search, ranked.into_iter().map(|(_, case)| case).collect());
-        let ((_, shard), mut parts) = (self.search.only_case(), VecMap::<Part, Vec<Case>>::new());
-        for case in all.into_iter().skip(shard.index as usize - 1).step_by(shard.count as usize) {
-            parts.get_or_default(case.part).push(case);
-        }
-        parts
+        ranked.order_by(|(rank, case)| (case.part, *rank));
+        pins::restrict(self.search, ranked.into_iter().map(|(_, case)| case).collect())
+    }
+
+    fn sends_read(&self, words: &str) -> bool {
+        let steps = self.flows.iter().filter(|flow| !flow.passes.is_empty()).flat_map(|flow| &flow.steps);
+        steps.filter(|step| step.is_read).any(|step| step.words == words)
     }
 
     pub(super) fn omit(&self, what: &str) {

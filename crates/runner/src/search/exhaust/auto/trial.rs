@@ -1,17 +1,21 @@
-//! [`Trial`]: the findings of one run.
+//! [`Examiner`]: turns the run of a case into a [`Trial`] with its findings, and confirms suspicions.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::Case;
 use super::case::stop_of;
-use super::{Auto, Case};
 use crate::search::State;
+use crate::search::builder::Search;
 use crate::search::census::headline;
 use crate::search::exhaust::caused_failure::trigger_of;
 use crate::search::findings::checks::{CATCH_ALLS, NO_RECOVERY};
-use crate::search::findings::{FaultClass, Finding, Key, Part, Standing};
+use crate::search::findings::{FaultClass, Finding, Findings, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
 use crate::search::padding::Padding;
+use crate::search::runner::Runner;
 use crate::search::token::Token;
 use crate::secrets::{masked, masked_value};
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::plain_checks;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::audit::Audit;
@@ -31,35 +35,74 @@ const REVIEWED: [(Obligation, &str); 6] = [
 
 pub(super) struct Trial {
     pub(super) run: RunDigest,
+    /// Its records, which count only if the search keeps this trial.
+    pub(super) ledger: Ledger,
     /// One for each failure, or else one for each warning.
     pub(super) findings: Vec<Finding>,
+    /// Whether more time for the recovery can remove them.
+    is_suspicion: bool,
+    /// The same case with that time, once it has run.
+    patient: Option<Box<Self>>,
 }
 
-impl Auto<'_> {
-    /// Judges the run of a case. A new suspicion of a brief audit stands only if a patient one confirms it.
-    pub(super) fn judge(&self, case: &Case, mut run: RunOutcome) -> Trial {
-        let is_suspicion =
-            run.listing.observations.findings.iter().flat_map(|(_, defect)| defect).any(may_pass_with_time)
-                || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some();
-        let mut findings = self.findings_of(case, &mut run);
-        if is_suspicion
-            && case.config.search.audit == Some(Audit::Brief)
-            && !findings.iter().all(|it| self.has_seen(it))
-        {
-            let mut patient = case.clone();
-            patient.config.search.audit = Some(Audit::Patient);
-            let trial = self.judge(&patient, self.runner.run_one(&patient.config, false, Padding::NONE));
-            // A declared check has a deadline of its own, so more time cannot excuse its violation.
-            findings.retain(|finding| finding.key.defect.is_none() && finding.standing != Standing::Review);
-            let is_repeated = |own: &Finding| trial.findings.iter().any(|other| other.id == own.id);
-            if run.failure.is_none() || findings.iter().all(is_repeated) {
-                return trial;
-            }
-        }
-        Trial { run: self.search.digest(self.passed.len() as u64, &case.config, run), findings }
+/// The part of a search that its jobs share.
+pub(super) struct Examiner<'a> {
+    pub(super) search: &'a Search,
+    /// Leaves each run its failure, also the one that a failure mode expects.
+    pub(super) runner: Runner<'a>,
+    /// The findings of patient runs so far. They depend on the speed of the jobs, so they only save runs.
+    confirmed: Mutex<Findings>,
+}
+
+impl<'a> Examiner<'a> {
+    pub(super) fn new(search: &'a Search, runner: Runner<'a>) -> Self {
+        Self { search, runner, confirmed: Mutex::default() }
     }
 
-    fn findings_of(&self, case: &Case, run: &mut RunOutcome) -> Vec<Finding> {
+    /// Judges the run of the case with this `number`, and makes the run that [`decide`](Self::decide) will probably need.
+    pub(super) fn examine(&self, number: u64, case: &Case, run: RunOutcome) -> Trial {
+        let trial = self.trial_of(number, case, run);
+        let is_new = trial.is_suspicion && !self.confirmed().cover(&trial.findings);
+        Trial { patient: is_new.then(|| self.repeat_patiently(number, case)), ..trial }
+    }
+
+    /// Returns the trial that counts for a case. A suspicion that the `earlier` cases lack stands only if a patient run confirms it.
+    pub(super) fn decide(&self, number: u64, case: &Case, mut trial: Trial, earlier: &Findings) -> Trial {
+        if !trial.is_suspicion || earlier.cover(&trial.findings) {
+            return trial;
+        }
+        let patient = trial.patient.take().unwrap_or_else(|| self.repeat_patiently(number, case));
+        // A declared check has a deadline of its own, so more time cannot excuse its violation.
+        trial.findings.retain(|finding| finding.key.defect.is_none() && finding.standing != Standing::Review);
+        let is_repeated = |own: &Finding| patient.findings.iter().any(|other| other.id == own.id);
+        if trial.run.failure.is_none() || trial.findings.iter().all(is_repeated) { *patient } else { trial }
+    }
+
+    fn repeat_patiently(&self, number: u64, case: &Case) -> Box<Trial> {
+        let mut case = case.clone();
+        case.config.search.audit = Some(Audit::Patient);
+        Box::new(self.trial_of(number, &case, self.runner.run_one(&case.config, false, Padding::NONE)))
+    }
+
+    fn confirmed(&self) -> MutexGuard<'_, Findings> {
+        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn trial_of(&self, number: u64, case: &Case, mut run: RunOutcome) -> Trial {
+        let (audit, mut ledger) = (case.config.search.audit, Ledger::default());
+        let mut defects = run.listing.observations.findings.iter().flat_map(|(_, defect)| defect);
+        let is_suspicion = audit == Some(Audit::Brief)
+            && (defects.any(may_pass_with_time)
+                || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some());
+        let findings = self.findings_of(case, &mut run, &mut ledger);
+        for finding in findings.iter().filter(|_| audit == Some(Audit::Patient)) {
+            self.confirmed().add(finding.clone());
+        }
+        ledger.add(std::mem::take(&mut run.ledger));
+        Trial { run: self.search.digest(number, &case.config, run), ledger, findings, is_suspicion, patient: None }
+    }
+
+    fn findings_of(&self, case: &Case, run: &mut RunOutcome, ledger: &mut Ledger) -> Vec<Finding> {
         let mut warnings = vec![];
         // A failure mode lists nothing, so a run that could not be checked must keep its effect on the verdict.
         let is_listed =
@@ -69,7 +112,7 @@ impl Auto<'_> {
             warnings.extend(misses.map(|(subject, text)| (format!("{name}: {subject}"), text)));
         }
         if run.listing.observations.is_over_budget && case.faults().next().is_some() {
-            self.search.state.ledger().meet(Obligation::Omissions, "faults beyond the budget", 1);
+            ledger.meet(Obligation::Omissions, "faults beyond the budget", 1);
             return vec![];
         }
         if run.failure.is_none() && self.search.bug.is_none() {
@@ -81,19 +124,19 @@ impl Auto<'_> {
             failures.partition(|failure| self.search.bug.is_none_or(|bug| bug.match_failure(failure)));
         for failure in others.into_iter().filter(|_| wanted.is_empty()) {
             if !self.search.known.is_inherited(&self.of_failure(case, run, failure).key) {
-                self.record_other_failure(failure);
+                self.record_other_failure(failure, ledger);
             }
         }
         wanted.into_iter().map(|failure| self.of_failure(case, run, failure)).collect()
     }
 
     /// Records a failure that can hide the bug which `prevent` must rule out.
-    fn record_other_failure(&self, failure: &Failure) {
+    fn record_other_failure(&self, failure: &Failure, ledger: &mut Ledger) {
         // Without a `repro`, nothing else notices that the bug is back under another name.
         let is_tolerable = failure.is_of_system() && !matches!(self.search.bug_state, Some(State::Fixed { .. }));
         let obligation = if is_tolerable { Obligation::Comparison } else { Obligation::Search };
         let why = || format!("some runs cannot show the bug, because they fail in another way: {}", headline(failure));
-        self.search.state.ledger().record(obligation, &failure.symptom(), self.search.symptoms.is_some(), &why);
+        ledger.record(obligation, &failure.symptom(), self.search.symptoms.is_some(), &why);
     }
 
     pub(super) fn of_failure(&self, case: &Case, run: &RunOutcome, failure: &Failure) -> Finding {

@@ -15,7 +15,6 @@ use std::time::{Duration, Instant};
 
 use super::crash_points::{CrashStates, SHRINKING_RUNS, is_tried_late, with_fault};
 use super::plain;
-use super::walk::BATCH;
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
@@ -31,6 +30,8 @@ use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Plan, What};
 use tumult_scenario::sim::{SearchOptions, SimConfig, SourceLines};
 
+/// Maximum number of states in a round. A failure changes the states after it.
+const BATCH: usize = 128;
 /// Maximum number of causes.
 const CAUSES_MAX: usize = 10;
 /// The real time for further causes after the first failure, unless the search has a time budget.

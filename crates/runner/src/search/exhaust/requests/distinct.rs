@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, completed_write, main_message, outline, result};
 use tumult_base::message::{Meaning, Message};
-use tumult_base::{VecSet, counted, shortened};
+use tumult_base::{OrderBy, VecSet, counted, shortened};
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
 use tumult_scenario::requests::{Exchange, Pattern, transactions};
 use tumult_scenario::sim::RunOutcome;
@@ -98,6 +98,21 @@ impl<'a> Requests<'a> {
         Condition::of(pattern.to_string(), self.name(request.exchange.sender), nth as u64)
     }
 
+    /// Returns the index of the request at which such a condition becomes true.
+    pub(super) fn find(&self, condition: &Condition<String>) -> Option<usize> {
+        let (pattern, exchanges) = (condition.pattern()?, &self.run.listing.exchanges);
+        let is = |name: Option<&String>, process: u32| name.is_none_or(|name| *name == self.name(process));
+        let counts = |Request { exchange, .. }: &&Request<'_>| {
+            pattern.position(exchange) >= Some(self.period.start)
+                && is(condition.process(), exchange.sender)
+                && is(pattern.to.as_ref(), exchange.receiver)
+                && pattern.matches(exchange, exchanges)
+        };
+        let mut counted: Vec<&Request<'_>> = self.all.iter().filter(counts).collect();
+        counted.order_by(|request| pattern.position(request.exchange));
+        Some(counted.get(condition.occurrence().checked_sub(1)? as usize)?.index)
+    }
+
     /// Returns the shortest pattern of a request that matches the fewest other shapes. It then depends least on their number.
     fn pattern(&self, request: &Request<'_>, moment: Moment) -> Pattern {
         let (exchange, main) = (request.exchange, main_message(request.exchange));
@@ -118,9 +133,17 @@ impl<'a> Requests<'a> {
                 }
             }
         }
-        let shapes =
-            |pattern: &Pattern| self.all.iter().filter(|it| it.is_first && self.matches(pattern, request, it)).count();
-        let best = candidates.into_iter().filter(|it| self.matches(it, request, request)).min_by_key(shapes);
+        let (mut best, mut fewest) = (None, usize::MAX);
+        for (index, pattern) in candidates.iter().enumerate() {
+            let can_win = fewest > usize::from(request.is_first) && !candidates[..index].contains(pattern);
+            if can_win && self.matches(pattern, request, request) {
+                let shapes = self.all.iter().filter(|it| it.is_first && self.matches(pattern, request, it));
+                let count = shapes.take(fewest).count();
+                if count < fewest {
+                    (best, fewest) = (Some(pattern.clone()), count);
+                }
+            }
+        }
         best.unwrap_or_else(|| Pattern { reply: (moment == Moment::Reply).then(String::new), ..Pattern::default() })
     }
 

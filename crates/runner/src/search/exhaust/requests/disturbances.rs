@@ -15,7 +15,7 @@ use tumult_scenario::requests::Rejection;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, since_start_up};
 
 /// A short delay exceeds many timeouts but few limits of retries, and a long one most timeouts and leases.
-pub(super) const SHORT: Duration = Duration::from_secs(2);
+pub(in crate::search::exhaust) const SHORT: Duration = Duration::from_secs(2);
 pub(super) const LONG: Duration = Duration::from_secs(65);
 /// The time for which a killed machine stays down.
 pub(super) const DOWNTIME: Duration = Duration::from_secs(1);

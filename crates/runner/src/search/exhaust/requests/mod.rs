@@ -33,8 +33,8 @@ mod timing;
 use std::time::Instant;
 
 use super::End;
-use super::auto::{Case, Survey};
-use super::walk::{Round, Trial, Walk};
+use super::auto::{Case, Survey, for_second_pass};
+use super::walk::{Depth, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::findings::Part;
 use crate::search::found::Found;
@@ -43,8 +43,8 @@ use crate::search::runner::Runner;
 pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 use distinct::{Request, Requests, is_starting};
-pub(super) use disturbances::Oracle;
 use disturbances::{Disturbance, LONG, Place, add_fault, at_requests, at_suspensions};
+pub(super) use disturbances::{Oracle, SHORT};
 pub(super) use focus::Focus;
 pub(in crate::search) use judge::Judge;
 pub use plain_test::{PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
@@ -68,6 +68,12 @@ struct Places {
 }
 
 impl Places {
+    fn of(places: impl IntoIterator<Item = Place>) -> Self {
+        let mut all = Self::default();
+        all.extend(places);
+        all
+    }
+
     /// Adds places, whose faults follow all others.
     fn extend(&mut self, further: impl IntoIterator<Item = Place>) {
         let first = self.all.len();
@@ -98,7 +104,7 @@ impl Places {
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
             let machine = it.fault.what.processes()[0];
             let words = it.words.replace("the sender", machine).replace("the receiver", machine);
-            Case::new(part, work, format!("{words} {}", place.words), config).with_aim(place.aim(&it.fault))
+            Case::new(part, work, format!("{words} {}", place.words), config).with_traits(place.aim(&it.fault), words)
         };
         self.trials.iter().map(case).collect()
     }
@@ -113,7 +119,7 @@ impl Search {
         let first = runner.run_one(&config, false, Padding::NONE);
         runner.judge.as_ref().inspect(|judge| judge.remember_test(&config, &first));
         let (requests, ready_at) = (Requests::of(&first), first.executables.ready_at);
-        let (mut places, extent) = self.first_places(&requests, oracle);
+        let (mut places, extent) = self.first_places(&requests, oracle, &VecSet::new());
         let usual: VecSet<Shape> = requests.all.into_iter().map(|it| it.shape).collect();
         self.record_first_run(&first, (places.all.is_empty() && !self.subject.is_ordinary()).then_some(NO_REQUESTS));
 
@@ -127,10 +133,10 @@ impl Search {
                 if faults < max_faults { in_recovery(run, &Focus::of(self, run), &usual, oracle) } else { vec![] }
             };
             // A failure mode needs the results of all its runs.
-            let round = Round { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
+            let depth = Depth { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
             let config_of = |(point, _): Trial| places.config_of(&config, ready_at, places.trials[point]);
             let further;
-            (end, further) = walk.run(round, &vec![1; places.trials.len()], &config_of, &follow);
+            (end, further) = walk.run(depth, &vec![1; places.trials.len()], &config_of, &follow);
             if end != End::Passed {
                 break;
             }
@@ -147,31 +153,42 @@ impl Search {
         walk.conclude(end, &note, begun)
     }
 
-    /// Returns the cases that `auto` takes from this search, and those of the daily operation of a service.
-    pub(super) fn request_cases(&self, survey: &Survey<'_>) -> [Vec<Case>; 2] {
-        let (requests, mut of_operations) = (Requests::of(survey.run), Places::default());
-        of_operations.extend(operations::places(&requests, survey));
-        [
-            self.first_places(&requests, survey.oracle).0.cases(survey, Part::Requests),
-            of_operations.cases(survey, Part::Operations),
-        ]
+    /// Returns the cases that `auto` takes from this search, and those of the daily operation of a service. The survey of
+    /// all flows has only the requests that the `singles` lack, and then repeats the first pass of their writes.
+    pub(super) fn request_cases(&self, survey: &Survey<'_>, singles: &[Survey<'_>]) -> [Vec<Case>; 2] {
+        let (mut covered, mut cases) = (VecSet::new(), vec![]);
+        let cases_at = |survey: &Survey<'_>, requests: &Requests<'_>, is_chosen: &dyn Fn(&Request<'_>) -> bool| {
+            let chosen =
+                requests.all.iter().filter(|request| survey.focus.includes(request.index) && is_chosen(request));
+            Places::of(at_requests(requests, chosen, survey.oracle)).cases(survey, Part::Requests)
+        };
+        for single in singles {
+            let requests = Requests::of(single.run);
+            cases.extend(cases_at(single, &requests, &|request| !covered.contains(&request.shape.in_any_order())));
+            covered.extend(requests.all.iter().map(|request| request.shape.in_any_order()));
+        }
+        let requests = Requests::of(survey.run);
+        cases.extend(self.first_places(&requests, survey.oracle, &covered).0.cases(survey, Part::Requests));
+        cases.extend(for_second_pass(cases_at(survey, &requests, &|request| {
+            request.write.is_some() && covered.contains(&request.shape.in_any_order())
+        })));
+        [cases, Places::of(operations::places(&requests, survey)).cases(survey, Part::Operations)]
     }
 
-    /// Returns the places of the undisturbed run, and describes their extent.
-    fn first_places(&self, requests: &Requests<'_>, oracle: Oracle) -> (Places, String) {
+    /// Returns the places of the undisturbed run, and describes their extent. The `covered` shapes get only the faults of
+    /// a series.
+    fn first_places(&self, requests: &Requests<'_>, oracle: Oracle, covered: &VecSet<Shape>) -> (Places, String) {
         let run = requests.run;
         let (focus, startup) = (Focus::of(self, run), Requests::of_startup(run));
         focus.record(self);
         let chosen = || requests.all.iter().filter(|it| focus.includes(it.index));
         let starting = startup.all.iter().filter(|it| focus.includes(it.index) && is_starting(run, it.exchange));
-        let (of_requests, of_futures) = (at_requests(requests, chosen(), oracle), at_suspensions(run, &focus));
+        let new = chosen().filter(|request| covered.is_empty() || !covered.contains(&request.shape.in_any_order()));
+        let (of_requests, of_futures) = (at_requests(requests, new, oracle), at_suspensions(run, &focus));
         let of_startup = at_requests(&startup, starting, oracle);
         let extent = describe_extent(requests, &of_requests, of_startup.len(), of_futures.len());
-        let mut places = Places::default();
-        places.extend(
-            [of_futures, of_requests, series::in_series(requests, chosen(), oracle), of_startup].into_iter().flatten(),
-        );
-        (places, extent)
+        let all = [of_futures, of_requests, series::in_series(requests, chosen(), oracle), of_startup];
+        (Places::of(all.into_iter().flatten()), extent)
     }
 
     /// Returns a runner that continues after a failure, unless the search must fail fast.

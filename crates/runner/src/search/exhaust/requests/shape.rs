@@ -64,6 +64,11 @@ impl Shape {
         }
     }
 
+    /// Returns the shape without the part that depends on the order of concurrent work.
+    pub(super) fn in_any_order(&self) -> Self {
+        Self { is_repeated: false, ..self.clone() }
+    }
+
     /// Returns the shape before the reply.
     pub(super) fn unanswered(&self) -> Self {
         Self { result: None, blanks: vec![], is_repeated: false, ..self.clone() }

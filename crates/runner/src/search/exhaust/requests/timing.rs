@@ -93,7 +93,7 @@ impl Timings {
         let mut config = SimConfig { plan: Some(Plan::new()), choices: plain(), ..unrecorded(config) };
         let search = &mut config.search;
         (search.audit, search.timing, search.request_at) = (Some(Audit::Brief), None, None);
-        (search.skips_random_faults, search.lists_requests) = (true, true);
+        (search.skips_random_faults, search.lists_requests, search.only_flow) = (true, true, None);
         Some(self.0.get(config.clone(), || Survey { runner, config: &config, flows }.learn().unwrap_or_default()))
     }
 }

@@ -2,8 +2,9 @@
 
 use super::super::judge::Judge;
 use super::wording::Wording;
-use super::{NO_PROFILE, Usual};
+use super::{NO_PROFILE, Usual, undisturbed};
 use crate::search::runner::Runner;
+use tumult_base::VecSet;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_oracle::{Place, Profile, Source};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -16,6 +17,29 @@ pub(super) const fn need_for_sight(run: &RunOutcome) -> Obligation {
 }
 
 impl Judge {
+    /// Returns the clients of the undisturbed `run` whose reads show only their own writes, and whose writes no other reads show.
+    pub(in crate::search::exhaust) fn independent_clients(
+        &self,
+        runner: &Runner<'_>,
+        config: &SimConfig,
+        run: &RunOutcome,
+    ) -> VecSet<u32> {
+        let flows = &run.listing.observations.flows;
+        let profile = (!flows.is_empty()).then(|| self.replays.profile(runner, &undisturbed(config), flows));
+        let Some(profile) = profile.flatten() else { return VecSet::new() };
+        let mut clients: VecSet<u32> = flows.iter().map(|flow| flow.client).collect();
+        for (write, places) in profile.evidence() {
+            for place in places {
+                if let Source::Reply(read) = place.source
+                    && read.client != write.client
+                {
+                    clients.retain(|client| ![read.client, write.client].contains(client));
+                }
+            }
+        }
+        clients
+    }
+
     /// Records the evidence in the undisturbed `run`.
     pub(super) fn record_evidence(
         &self,

@@ -217,9 +217,10 @@ fn usual_settings(undisturbed: &SimConfig, run: &RunOutcome) -> SimConfig {
     config
 }
 
-/// Returns the settings of the run that has only the declared faults.
+/// Returns the settings of the run that has all flows, and only the declared faults.
 fn undisturbed(config: &SimConfig) -> SimConfig {
     let config = unrecorded(config);
-    let search = SearchOptions { skips_random_faults: true, lists_requests: true, request_at: None, ..config.search };
+    let search = SearchOptions { request_at: None, only_flow: None, ..config.search };
+    let search = SearchOptions { skips_random_faults: true, lists_requests: true, ..search };
     SimConfig { plan: None, search, ..config }
 }

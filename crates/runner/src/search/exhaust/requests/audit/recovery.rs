@@ -30,7 +30,7 @@ pub(super) fn of_machines(run: &RunOutcome, ended: &VecSet<u32>) -> Vec<Anomaly>
 
 /// Returns the step at which a flow has last failed, and its reply, unless the flow works at the end of the run.
 pub(super) fn latest_failure(flow: &Flow) -> Option<(&Step, &Reading)> {
-    flow.passes.iter().rev().take(Pass::STREAK).find_map(|pass| failure_of(flow, pass))
+    flow.passes.iter().rev().take(flow.streak()).find_map(|pass| failure_of(flow, pass))
 }
 
 fn failure_of<'a>(flow: &'a Flow, pass: &'a Pass) -> Option<(&'a Step, &'a Reading)> {
@@ -61,7 +61,7 @@ pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, calm_since: Time, audit:
     let complaint = |pass| complaint(flow, pass, Pass::FAST.max(slowest * SLOWDOWN));
     let (age, last, (step, reply)) =
         flow.passes.iter().rev().enumerate().find_map(|(age, it)| Some((age, it, complaint(it)?)))?;
-    let (is_stuck, lasted) = (age < Pass::STREAK, last.sent[0].start.saturating_since(calm_since));
+    let (is_stuck, lasted) = (age < flow.streak(), last.sent[0].start.saturating_since(calm_since));
     // An interrupted pass can leave data with a fixed name, which is the client's own doing. So is a rate limit.
     let is_excused =
         reply.answer == Answer::Status(429) || !step.is_specific && matches!(reply.answer, Answer::Status(400..500));

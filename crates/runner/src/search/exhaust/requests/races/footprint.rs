@@ -1,11 +1,12 @@
-//! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses the pairs to try.
+//! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses the races to try.
 
 use std::collections::BTreeSet;
 
-use super::super::shape::{ends_session, only_prepares};
+use super::super::shape::{ends_session, may_write, only_prepares};
 use super::units::end_of;
 use tumult_base::fixed_words;
 use tumult_base::message::{Operation, Verb};
+use tumult_scenario::races::Hold;
 use tumult_scenario::requests::{Exchange, Listing};
 
 /// The number of a server, and a name on it; `None` if it can be any.
@@ -73,6 +74,34 @@ impl Footprint {
     }
 }
 
+/// The footprint of each call of one piece of work, with the index of that call and whether it may write or commit.
+pub(super) struct Calls(Vec<(usize, Footprint, bool)>);
+
+impl Calls {
+    pub(super) fn of(calls: &[usize], listing: &Listing) -> Self {
+        let call = |call: &usize| (*call, Footprint::of(&[*call], listing), may_write(&listing.exchanges[*call]));
+        Self(calls.iter().map(call).collect())
+    }
+
+    /// Returns whether a hold can have an outcome of its own with a `rival`. Before the first conflict, it equals a serial
+    /// order, and before a read of other data, it equals the next hold. A write can conflict through a foreign key.
+    pub(super) fn can_differ(&self, (call, hold): (usize, Hold), rival: &Footprint) -> bool {
+        let mut calls = self.0.iter().take_while(|(index, ..)| *index <= call);
+        let is_own = |(index, _, writes): &(usize, _, bool)| *index == call && (*writes || hold != Hold::Request);
+        let is_decisive = calls.clone().any(is_own);
+        calls.any(|(index, footprint, _)| (is_decisive || *index == call) && footprint.conflicts_with(rival))
+            || hold == Hold::Reply
+    }
+
+    /// Returns whether a call writes something that an earlier one has touched, and that a `rival` writes too.
+    pub(super) fn may_overwrite(&self, call: usize, rival: &Footprint) -> bool {
+        let earlier = self.0.iter().filter(|(index, ..)| *index < call);
+        let own = self.0.iter().filter(|(index, ..)| *index == call);
+        let mut contested = own.flat_map(|(_, own, _)| own.written.intersection(&rival.written));
+        contested.any(|name| earlier.clone().any(|(_, footprint, _)| footprint.touches(name)))
+    }
+}
+
 /// Returns whether the moment of a call can matter, unlike that of a login, a ping or a mere `BEGIN`.
 pub(super) fn touches_data(call: &Exchange) -> bool {
     let is_idle = |operation: &Operation| {
@@ -88,4 +117,35 @@ pub(super) fn has_synced(call: &Exchange, listing: &Listing) -> bool {
     let syncs = &listing.races.syncs;
     let later = syncs[syncs.partition_point(|(_, at)| *at < call.sent)..].iter();
     later.take_while(|(_, at)| *at < end_of(call)).any(|(server, _)| *server == call.receiver)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn footprint(read: &str, written: &str) -> Footprint {
+        let names = |tables: &str| BTreeSet::from_iter(tables.split_whitespace().map(|name| (0, Some(name.into()))));
+        Footprint { touched: &names(read) | &names(written), written: names(written), changes_tables: true }
+    }
+
+    /// A withdrawal reads its user, the balance and the fees. Then it writes the balance and a log.
+    fn withdrawal() -> Calls {
+        let calls = [("users", ""), ("accounts", ""), ("fees", ""), ("", "accounts"), ("", "log")].into_iter();
+        let call = |(index, (read, written))| (index, footprint(read, written), !written.is_empty());
+        Calls(calls.enumerate().map(call).collect())
+    }
+
+    #[test]
+    fn hold_differs_only_at_a_conflict_or_at_a_later_write() {
+        let holds = |hold, rival| [0, 1, 2, 3, 4].map(|call| withdrawal().can_differ((call, hold), &rival));
+        assert_eq!(holds(Hold::Request, footprint("", "accounts")), [false, true, false, true, true]);
+        assert_eq!(holds(Hold::Request, footprint("log", "")), [false, false, false, false, true]);
+        assert_eq!(holds(Hold::Commit, footprint("", "news")), [false; 5]);
+    }
+
+    #[test]
+    fn only_a_write_after_a_look_at_the_same_table_may_overwrite() {
+        let rival = footprint("", "accounts log");
+        assert_eq!([1, 3, 4].map(|call| withdrawal().may_overwrite(call, &rival)), [false, true, false]);
+    }
 }

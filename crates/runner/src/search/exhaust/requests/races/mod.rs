@@ -26,12 +26,12 @@ use crate::search::builder::Search;
 use crate::search::census::headline;
 use crate::search::exhaust::End;
 use crate::search::exhaust::auto::{Aim, BasicFault, Case, Survey};
-use crate::search::exhaust::walk::{Round, Trial, Walk};
+use crate::search::exhaust::walk::{Depth, Trial, Walk};
 use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-use footprint::Footprint;
+use footprint::{Calls, Footprint};
 use lines::describe_pair;
 pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
@@ -52,6 +52,8 @@ const NO_PAIRS: &str = "the search has no races: while a fault can occur, no req
 struct Race {
     script: Script,
     fault: PlannedFault,
+    /// Whether both sides name the same data, and the held one is about to overwrite what its rival writes.
+    is_likely: bool,
 }
 
 impl Race {
@@ -88,7 +90,7 @@ impl Search {
         // The audit of an undisturbed run adds no request to recorded flows.
         let (config, gaps) =
             if flows.is_empty() { take_turns(runner, &config) } else { take_turns_of(survey.run, config) };
-        let first = runner.run_one(&config, false, Padding::NONE);
+        let first = runner.judge.as_ref().expect("a search has a judge").races.survey(runner, &config);
         if let Some(failure) = &first.failure {
             let why = || {
                 format!("no race was tried, because the run fails if its requests take turns: {}", headline(failure))
@@ -103,9 +105,12 @@ impl Search {
                 .is_symmetric()
                 .then(|| Aim { fault: BasicFault::Copy, data: held_data(&first, &race.script) });
             let config = race.config(&config, first.executables.ready_at);
-            Case::new(Part::Races, work, format!("{} overlap", describe_pair(&race.script)), config).with_aim(aim)
+            let pair = describe_pair(&race.script);
+            Case::new(Part::Races, work, format!("{pair} overlap"), config).with_traits(aim, pair)
         };
-        self.survey_races(&first, &gaps).into_iter().map(case).collect()
+        let mut races = self.survey_races(&first, &gaps);
+        races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric(), !race.is_likely));
+        races.into_iter().map(case).collect()
     }
 
     /// Tries each race of each pair.
@@ -119,8 +124,8 @@ impl Search {
         let config_of = |(race, _): Trial| races[race].config(&config, ready_at);
         let runner = self.walking_runner(runner);
         let mut walk = Walk::new((self, &runner), (&config, first), "races", begun);
-        let round = Round { faults: 1, can_resume: self.symptoms.is_none() };
-        let (end, _) = walk.run(round, &vec![1; races.len()], &config_of, &|_| ());
+        let depth = Depth { faults: 1, can_resume: self.symptoms.is_none() };
+        let (end, _) = walk.run(depth, &vec![1; races.len()], &config_of, &|_| ());
         let note = self.describe_races(&walk, &races, end);
         walk.conclude(end, &note, begun)
     }
@@ -182,14 +187,21 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
                 .then(|| (call, hold, requests.condition(request, moment)))
         };
         let places = LazyCell::new(|| workload.holds(held).into_iter().filter_map(place).collect::<Vec<_>>());
-        for rival in workload.rivals(held) {
+        let calls = LazyCell::new(|| Calls::of(&held.calls, &workload.run.listing));
+        for (rival, other) in workload.rivals(held) {
             let script = places.first().and_then(|(call, hold, _)| workload.script((*call, *hold), &rival).ok());
             let Some(script) = script else { continue };
-            for (call, hold, condition) in places.iter().cloned() {
+            let footprint = other.map(|other| &workload.kind_of(other).footprint);
+            let is_near = other.is_some_and(|other| workload.share_values(held, other));
+            let can_differ =
+                |(call, hold, _): &&_| footprint.is_none_or(|rival| calls.can_differ((*call, *hold), rival));
+            for (call, hold, condition) in places.iter().filter(can_differ).cloned() {
+                let is_likely =
+                    is_near && hold == Hold::Request && footprint.is_some_and(|rival| calls.may_overwrite(call, rival));
                 let what =
                     What::Race(requests.name(workload.exchange(call).sender), rival.clone(), hold == Hold::Commit);
                 let script = Script { order: Order::Overlap(call, hold), ..script.clone() };
-                races.push(Race { script, fault: planned(workload.run, condition, what, None) });
+                races.push(Race { script, fault: planned(workload.run, condition, what, None), is_likely });
             }
         }
     }
@@ -224,12 +236,18 @@ fn gaps_of(workload: &Workload<'_>) -> VecSet<String> {
 
 /// Returns the settings with which the requests of clients take turns, and describes those that cannot be copied.
 fn take_turns(runner: &Runner<'_>, config: &SimConfig) -> (SimConfig, Vec<String>) {
-    let mut config = config.clone();
-    (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(VecSet::new())));
+    let config = watching_turns(config);
     take_turns_of(&run_plainly(runner, &config), config)
 }
 
-/// Does the same for the requests of a `survey` with these settings.
+/// Returns the settings of a run that shows which requests can take turns.
+fn watching_turns(config: &SimConfig) -> SimConfig {
+    let mut config = config.clone();
+    (config.search.lists_requests, config.search.staging) = (true, Some(Staging::without_race(VecSet::new())));
+    config
+}
+
+/// Returns the settings with which the requests of a `survey` take turns, and describes those that cannot be copied.
 fn take_turns_of(survey: &RunOutcome, mut config: SimConfig) -> (SimConfig, Vec<String>) {
     let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
     let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::super::contrast::contrast;
 use super::super::judge::{Anomaly, fails_for, record};
-use super::super::references::{References, run_plainly, unrecorded, varied};
+use super::super::references::{run_plainly, unrecorded, varied};
 use super::lines::{describe_pair, explain};
 use super::outcome::{Outcome, PROBES, results};
-use super::staging::script_of;
+use super::staging::Races;
 use super::{http, is_race};
 use crate::search::census::headline;
 use crate::search::runner::Runner;
@@ -34,7 +34,7 @@ pub(super) struct Reference {
 
 pub(super) struct Trial<'a> {
     pub(super) runner: &'a Runner<'a>,
-    pub(super) references: &'a References<Reference>,
+    pub(super) races: &'a Races,
     pub(super) config: &'a SimConfig,
     pub(super) script: &'a Script,
     /// Whether an order that begins with the rival is taken to be the mirror image of the other one, which saves its run.
@@ -258,7 +258,7 @@ impl Trial<'_> {
         let make = || {
             other.search.request_at = None;
             other.search.staging.as_mut().expect("the script is from there").script = Err(String::new());
-            let outcome = script_of(&run_plainly(self.runner, &other)).and_then(|script| {
+            let outcome = self.races.script_of(self.runner, &other).and_then(|script| {
                 let (order, settle) = (Order::Serial(SIDES.into()), self.script.settle);
                 let script = Script { order, is_observed: true, settle, ..script };
                 other.search.staging.as_mut().expect("it has not changed").script = Ok(script.clone());
@@ -266,7 +266,7 @@ impl Trial<'_> {
             });
             Reference { outcome: outcome.map(Arc::new), failures: VecSet::new() }
         };
-        self.references.get(key_of(&varied(&self.config_of(Order::Serial(SIDES.into()), true))), make).outcome
+        self.races.references.get(key_of(&varied(&self.config_of(Order::Serial(SIDES.into()), true))), make).outcome
     }
 
     fn config_of(&self, order: Order, is_observed: bool) -> SimConfig {
@@ -288,7 +288,7 @@ impl Trial<'_> {
                 failures: failures(&run),
             }
         };
-        self.references.get(key_of(&config), make)
+        self.races.references.get(key_of(&config), make)
     }
 
     fn outcome_of(&self, run: &RunOutcome) -> Result<Arc<Outcome>, String> {
@@ -307,6 +307,7 @@ fn failures(run: &RunOutcome) -> VecSet<String> {
 /// Returns the settings that decide a reference. The fault only names the race, so all races of a pair share their references.
 fn key_of(config: &SimConfig) -> SimConfig {
     let mut key = unrecorded(config);
+    key.search.request_at = None;
     key.plan.iter_mut().for_each(|plan| plan.retain(|fault| !is_race(fault)));
     key
 }

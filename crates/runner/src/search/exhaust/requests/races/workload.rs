@@ -102,10 +102,10 @@ impl<'a> Workload<'a> {
         })
     }
 
-    /// Returns the rivals of a unit.
-    pub(super) fn rivals(&self, held: &Unit) -> Vec<Rival> {
+    /// Returns the rivals of a unit. Each other request comes with its unit.
+    pub(super) fn rivals(&self, held: &Unit) -> Vec<(Rival, Option<&Unit>)> {
         if held.origin == Origin::Start {
-            return vec![Rival::Instance];
+            return vec![(Rival::Instance, None)];
         }
         let own = self.kind_of(held);
         let related = self.kinds.iter().filter(|kind| kind.footprint.conflicts_with(&own.footprint));
@@ -113,9 +113,9 @@ impl<'a> Workload<'a> {
         let others =
             related.filter(|kind| !(kind.only_reads && own.only_reads)).filter_map(|it| self.partner(held, it));
         let others = others.filter(|other| sent.insert(&self.exchange(other.start).bytes));
-        let copy = (held.origin == Origin::Request && !own.footprint.written.is_empty()).then_some(Rival::Copy);
-        let background = self.next_background(held).map(|_| Rival::Background);
-        copy.into_iter().chain(others.map(|other| self.as_rival(other))).chain(background).collect()
+        let copy = (held.origin == Origin::Request && !own.footprint.written.is_empty()).then_some((Rival::Copy, None));
+        let background = self.next_background(held).map(|_| (Rival::Background, None));
+        copy.into_iter().chain(others.map(|other| (self.as_rival(other), Some(other)))).chain(background).collect()
     }
 
     /// Returns the request of a kind that most likely concerns the same rows as `held`, and has not yet taken effect.
@@ -129,6 +129,12 @@ impl<'a> Workload<'a> {
         others
             .order_by(|(shared, other)| (Reverse(*shared), other.start < held.start, other.start.abs_diff(held.start)));
         others.into_iter().map(|(_, other)| other).find(|other| !self.needs_later_reply(other, held))
+    }
+
+    /// Returns whether two units begin with requests of the same client, or that have a long value in common.
+    pub(super) fn share_values(&self, one: &Unit, other: &Unit) -> bool {
+        let [one, other] = [one, other].map(|unit| self.exchange(unit.start));
+        one.sender == other.sender || values(one).intersection(&values(other)).any(|value| value.len() >= SECRET_LEN)
     }
 
     /// Returns whether a request contains an ID or a token that its client learns only after `held` has begun.
