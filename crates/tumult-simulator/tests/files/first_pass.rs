@@ -92,7 +92,9 @@ fn faults_begin_after_two_passes_unless_the_file_needs_a_baseline() {
     let file = |options, phases| changed(&notes(options), "warmup = '0s', baseline = '3s', ", phases);
     let seconds = |text: &str| {
         let journal = search(text, &BRIEFLY).journal(1);
-        [0, 2].map(|n| (journal.phases[n].ended_at_ns - journal.phases[n].started_at_ns) / 1_000_000_000)
+        let post = &journal.phases[2];
+        [journal.phases[0].ended_at_ns - journal.started_at_ns, post.ended_at_ns - post.started_at_ns]
+            .map(|ns| ns / 1_000_000_000)
     };
     assert_eq!(seconds(&file("", "")), [2, 10]);
     assert_eq!(seconds(&file("", "warmup = '5s', ")), [15, 10]);

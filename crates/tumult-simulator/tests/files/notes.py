@@ -44,6 +44,8 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
         os.utime(HEARTBEAT)
     if session == "metrics":
         return 200, f"writes {len(WRITES)}"
+    if session == "list":
+        return 200, " ".join(sorted(note for note in os.listdir() if note.startswith(name)))
     if session != SESSION and "sessions" in OPTIONS:
         return 401, ""
     if method == "GET":

@@ -41,6 +41,7 @@ impl Crash {
 pub(super) type Pieces = BTreeSet<((u32, String), usize)>;
 
 /// Returns the cases at the `points` of each piece of work that is not `known`. A few of each come before many of any.
+/// With all flows, a piece of a single flow repeats its first few, since a crash can damage the data of the others.
 pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pieces) -> Vec<Case> {
     let time = |point: &Point| point.at.moment.time().unwrap_or(survey.run.ended_at);
     points.retain(|point| {
@@ -51,16 +52,18 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
     let named: Vec<_> = points.iter().map(|point| (work(point), point)).collect();
     let pieces =
         named.chunk_by(|(one, a), (next, b)| one == next && (b.is_of_start_up || time(b) <= time(a) + PAUSE_MAX));
+    let mut repeated = if survey.config.search.only_flow.is_none() { known.clone() } else { Pieces::new() };
     let mut ranked = vec![];
     for piece in pieces {
         let work = &piece[0].0;
         // The same work with another number of changes may have done something rare, such as a checkpoint.
         let variant = known.range((work.clone(), 0)..(work.clone(), usize::MAX)).count();
-        if !known.insert((work.clone(), piece.len())) {
+        let is_repeated = repeated.remove(&(work.clone(), piece.len()));
+        if !known.insert((work.clone(), piece.len())) && !is_repeated {
             continue;
         }
         let mut chosen = spread(piece);
-        chosen.truncate(POINTS_MAX);
+        chosen.truncate(if is_repeated { FIRST_POINTS } else { POINTS_MAX });
         // Just before its last sync, a write has changed the most without being complete.
         let urgency = |point: &Point| (matches!(point.at.moment, CrashMoment::BeforeSync(_)), time(point));
         let first = chosen.iter().map(|(_, (_, point))| urgency(point)).max();
@@ -68,7 +71,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
             let (pass, is_first) =
                 (variant + pass + usize::from(is_tried_late(&point.at)), variant == 0 && Some(urgency(point)) == first);
             let cases = at_point(survey, point, &work.1, occasion(survey, work, time(point)));
-            ranked.extend(cases.map(|(turn, mut case)| {
+            ranked.extend(cases.filter(|(turn, _)| !is_repeated || *turn <= 1).map(|(turn, mut case)| {
                 case.aim.take_if(|_| !is_first);
                 ((pass + turn, time(point)), case)
             }));
@@ -107,7 +110,7 @@ fn occasion(survey: &Survey<'_>, (process, work): &(u32, String), at: Time) -> S
     }
 }
 
-/// Returns a case for each state of a point, with its turn. The loss of nothing and the first loss share the first turn.
+/// Returns a case for each state of a point, with its turn. The loss of nothing and the first loss come first.
 fn at_point(survey: &Survey<'_>, point: &Point, work: &str, occasion: String) -> impl Iterator<Item = (usize, Case)> {
     let (pending, ready_at) = (&point.at.pending, survey.run.executables.ready_at);
     let crash = Arc::new(Crash { pending: pending.clone(), machine: survey.name(point.at.process), occasion });
