@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::observation::{Item, Observation, Place, Question, Source};
 use crate::value::{Value, are_equal_steps, is_blank, steady_day};
 
-/// The characters between the segments of a name or a path.
-const SEPARATORS: [char; 4] = [' ', ':', '/', '.'];
+/// Returns whether a character stands between the segments of a name or a path.
+const fn is_separator(c: char) -> bool {
+    matches!(c, ' ' | ':' | '/' | '.')
+}
 
 /// The paths and the values of an item, in their order.
 pub type Row = Vec<(String, Value)>;
@@ -88,7 +90,7 @@ impl Noise {
         fn segments(run: &Observation) -> BTreeSet<&str> {
             let paths = run.items.iter().flat_map(|item| item.fields.iter().map(|(path, _)| path));
             let texts = run.items.iter().map(|item| &item.place.name).chain(paths);
-            texts.flat_map(|text| text.split(SEPARATORS)).collect()
+            texts.flat_map(|text| text.split(is_separator)).collect()
         }
         let common = runs.iter().map(|run| segments(run)).reduce(|common, own| &common & &own);
         Self { vocabulary: common.into_iter().flatten().map(Into::into).collect(), ..Self::default() }
@@ -319,8 +321,8 @@ impl Noise {
     /// token can contain separators.
     fn shape(&self, name: &str) -> String {
         let mut shape = String::new();
-        for piece in name.split_inclusive(SEPARATORS) {
-            let segment = piece.strip_suffix(SEPARATORS).unwrap_or(piece);
+        for piece in name.split_inclusive(is_separator) {
+            let segment = piece.strip_suffix(is_separator).unwrap_or(piece);
             let digits = segment.strip_prefix('-').unwrap_or(segment);
             let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
             if segment.is_empty() || !is_number && self.vocabulary.contains(segment) {
