@@ -1,12 +1,11 @@
-//! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses the races to try.
+//! [`Footprint`]: the tables, keys and paths that a piece of work may read and write. It only chooses and orders the races.
 
 use std::collections::BTreeSet;
 
-use super::super::shape::{ends_session, may_write, only_prepares};
+use super::super::shape::{ends_session, only_prepares};
 use super::units::end_of;
 use tumult_base::fixed_words;
 use tumult_base::message::{Operation, Verb};
-use tumult_scenario::races::Hold;
 use tumult_scenario::requests::{Exchange, Listing};
 
 /// The number of a server, and a name on it; `None` if it can be any.
@@ -74,31 +73,36 @@ impl Footprint {
     }
 }
 
-/// The footprint of each call of one piece of work, with the index of that call and whether it may write or commit.
-pub(super) struct Calls(Vec<(usize, Footprint, bool)>);
+/// The chance that a race has an outcome of its own, from the best to the worst. Even the worst is tried, because a footprint
+/// shows neither stored functions nor the memory of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Chance {
+    /// The held call writes something that an earlier one has touched, and that the rival writes too.
+    Overwrite,
+    /// The held call or an earlier one conflicts with the rival.
+    Conflict,
+    Slight,
+}
+
+/// The footprint of each call of one piece of work, with the index of that call.
+pub(super) struct Calls(Vec<(usize, Footprint)>);
 
 impl Calls {
     pub(super) fn of(calls: &[usize], listing: &Listing) -> Self {
-        let call = |call: &usize| (*call, Footprint::of(&[*call], listing), may_write(&listing.exchanges[*call]));
-        Self(calls.iter().map(call).collect())
+        Self(calls.iter().map(|call| (*call, Footprint::of(&[*call], listing))).collect())
     }
 
-    /// Returns whether a hold can have an outcome of its own with a `rival`. Before the first conflict, it equals a serial
-    /// order, and before a read of other data, it equals the next hold. A write can conflict through a foreign key.
-    pub(super) fn can_differ(&self, (call, hold): (usize, Hold), rival: &Footprint) -> bool {
-        let mut calls = self.0.iter().take_while(|(index, ..)| *index <= call);
-        let is_own = |(index, _, writes): &(usize, _, bool)| *index == call && (*writes || hold != Hold::Request);
-        let is_decisive = calls.clone().any(is_own);
-        calls.any(|(index, footprint, _)| (is_decisive || *index == call) && footprint.conflicts_with(rival))
-            || hold == Hold::Reply
-    }
-
-    /// Returns whether a call writes something that an earlier one has touched, and that a `rival` writes too.
-    pub(super) fn may_overwrite(&self, call: usize, rival: &Footprint) -> bool {
-        let earlier = self.0.iter().filter(|(index, ..)| *index < call);
-        let own = self.0.iter().filter(|(index, ..)| *index == call);
-        let mut contested = own.flat_map(|(_, own, _)| own.written.intersection(&rival.written));
-        contested.any(|name| earlier.clone().any(|(_, footprint, _)| footprint.touches(name)))
+    /// Returns the chance of a hold at a call.
+    pub(super) fn chance(&self, call: usize, rival: &Footprint) -> Chance {
+        let so_far = &self.0[..self.0.partition_point(|(index, _)| *index <= call)];
+        let Some(((_, own), earlier)) = so_far.split_last() else { return Chance::Slight };
+        if own.written.intersection(&rival.written).any(|name| earlier.iter().any(|(_, other)| other.touches(name))) {
+            Chance::Overwrite
+        } else if so_far.iter().any(|(_, footprint)| footprint.conflicts_with(rival)) {
+            Chance::Conflict
+        } else {
+            Chance::Slight
+        }
     }
 }
 
@@ -128,24 +132,13 @@ mod tests {
         Footprint { touched: &names(read) | &names(written), written: names(written), changes_tables: true }
     }
 
-    /// A withdrawal reads its user, the balance and the fees. Then it writes the balance and a log.
-    fn withdrawal() -> Calls {
-        let calls = [("users", ""), ("accounts", ""), ("fees", ""), ("", "accounts"), ("", "log")].into_iter();
-        let call = |(index, (read, written))| (index, footprint(read, written), !written.is_empty());
-        Calls(calls.enumerate().map(call).collect())
-    }
-
     #[test]
-    fn hold_differs_only_at_a_conflict_or_at_a_later_write() {
-        let holds = |hold, rival| [0, 1, 2, 3, 4].map(|call| withdrawal().can_differ((call, hold), &rival));
-        assert_eq!(holds(Hold::Request, footprint("", "accounts")), [false, true, false, true, true]);
-        assert_eq!(holds(Hold::Request, footprint("log", "")), [false, false, false, false, true]);
-        assert_eq!(holds(Hold::Commit, footprint("", "news")), [false; 5]);
-    }
-
-    #[test]
-    fn only_a_write_after_a_look_at_the_same_table_may_overwrite() {
-        let rival = footprint("", "accounts log");
-        assert_eq!([1, 3, 4].map(|call| withdrawal().may_overwrite(call, &rival)), [false, true, false]);
+    fn write_after_a_read_of_the_same_table_has_the_best_chance() {
+        use Chance::{Conflict, Overwrite, Slight};
+        let withdrawal = [("users", ""), ("accounts", ""), ("", "accounts"), ("", "log")];
+        let calls = Calls(withdrawal.into_iter().map(|(read, written)| footprint(read, written)).enumerate().collect());
+        let chances = |rival| [0, 1, 2, 3].map(|call| calls.chance(call, &rival));
+        assert_eq!(chances(footprint("", "accounts log")), [Slight, Conflict, Overwrite, Conflict]);
+        assert_eq!(chances(footprint("log", "")), [Slight, Slight, Slight, Conflict]);
     }
 }

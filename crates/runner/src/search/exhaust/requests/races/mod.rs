@@ -31,7 +31,7 @@ use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-use footprint::{Calls, Footprint};
+use footprint::{Calls, Chance, Footprint};
 use lines::describe_pair;
 pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
@@ -52,8 +52,7 @@ const NO_PAIRS: &str = "the search has no races: while a fault can occur, no req
 struct Race {
     script: Script,
     fault: PlannedFault,
-    /// Whether both sides name the same data, and the held one is about to overwrite what its rival writes.
-    is_likely: bool,
+    chance: Chance,
 }
 
 impl Race {
@@ -106,10 +105,12 @@ impl Search {
                 .then(|| Aim { fault: BasicFault::Copy, data: held_data(&first, &race.script) });
             let config = race.config(&config, first.executables.ready_at);
             let pair = describe_pair(&race.script);
-            Case::new(Part::Races, work, format!("{pair} overlap"), config).with_traits(aim, pair)
+            // Each write that may overwrite is another way to lose an update.
+            let likeness = format!("{pair} {:?}", (race.chance == Chance::Overwrite).then(|| race.script.hold()));
+            Case::new(Part::Races, work, format!("{pair} overlap"), config).with_traits(aim, likeness)
         };
         let mut races = self.survey_races(&first, &gaps);
-        races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric(), !race.is_likely));
+        races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric(), race.chance));
         races.into_iter().map(case).collect()
     }
 
@@ -193,15 +194,14 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
             let Some(script) = script else { continue };
             let footprint = other.map(|other| &workload.kind_of(other).footprint);
             let is_near = other.is_some_and(|other| workload.share_values(held, other));
-            let can_differ =
-                |(call, hold, _): &&_| footprint.is_none_or(|rival| calls.can_differ((*call, *hold), rival));
-            for (call, hold, condition) in places.iter().filter(can_differ).cloned() {
-                let is_likely =
-                    is_near && hold == Hold::Request && footprint.is_some_and(|rival| calls.may_overwrite(call, rival));
+            for (call, hold, condition) in places.iter().cloned() {
+                let chance = footprint.map_or(Chance::Conflict, |rival| calls.chance(call, rival));
+                // A write overwrites only if it is held before it happens, and if both sides name the same rows.
+                let chance = if is_near && hold == Hold::Request { chance } else { chance.max(Chance::Conflict) };
                 let what =
                     What::Race(requests.name(workload.exchange(call).sender), rival.clone(), hold == Hold::Commit);
                 let script = Script { order: Order::Overlap(call, hold), ..script.clone() };
-                races.push(Race { script, fault: planned(workload.run, condition, what, None), is_likely });
+                races.push(Race { script, fault: planned(workload.run, condition, what, None), chance });
             }
         }
     }
