@@ -65,8 +65,7 @@ impl Search {
     /// Runs every plan within `bounds` until one fails.
     #[track_caller]
     pub(super) fn exhaust(&self, bounds: CompleteBounds, runner: &Runner<'_>, begun: Instant) -> Found {
-        let (seed, shard) = self.only_case();
-        let config = SimConfig { choices: plain(), ..self.settings_of(runner, seed) };
+        let config = SimConfig { choices: plain(), ..self.settings_of(runner, self.only_case().0) };
         let survey = runner.run_one(&config, true, Padding::NONE);
         let declared = declared_faults(&survey);
         if let Some(difference) = difference(&survey) {
@@ -86,7 +85,7 @@ impl Search {
         let plain = config_of(&[], true);
         let first = runner.run_one(&plain, true, Padding::NONE);
         let (mut plans, mut tolerated) = (vec![], first.failure.is_none().then_some(0));
-        let mut next = shard.select(longer(&[], steps_of(&first)));
+        let mut next = longer(&[], steps_of(&first));
         let mut walk = Walk::new((self, runner), (&plain, first), "plans", begun);
         let mut end = if tolerated.is_some() { End::Passed } else { End::Failed };
         for faults in 1..=bounds.faults {
