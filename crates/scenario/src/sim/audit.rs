@@ -25,6 +25,7 @@ pub struct AuditState {
     /// The ready-made servers on which the code under test relies.
     pub dependencies: Vec<Process>,
     /// Returns whether all flows have worked since a time, with at most a latency. Only a test without checks of its own has it.
+    /// It is called once the faults have healed, and wakes the clients that rest if a flow still fails.
     pub works_since: Option<WorksSince>,
     /// Tells the clients what the search wants of them, if they record their flows.
     pub instruct: Option<Instruct>,

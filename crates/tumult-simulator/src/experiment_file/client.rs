@@ -43,7 +43,7 @@ pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: 
 /// so overrate the availability.
 fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let every = client.every.0;
-    if results.read(|results| results.begun == 0) {
+    if !results.read(Results::is_set_up) {
         let browser = results.read(|results| results.browser.clone());
         for request in &client.setup {
             let send = |given: &[_]| send(&mut Session::new(&browser, Role::Setup), request, 1, given);
@@ -72,8 +72,7 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
         }
         next = next.max(Instant::now()) + every / fault::load_factor();
         if results.read(|results| results.audit.pace == Pace::Resting) {
-            // Its setup has succeeded.
-            results.update(|results| results.begun = 1);
+            results.update(|results| results.audit.has_rested = true);
             continue;
         }
         let follows_setup = audit::log_in_again(client, results);

@@ -8,6 +8,7 @@ import time
 OPTIONS = set(sys.argv[1:])
 SESSION = os.urandom(8).hex()
 WRITES: list[str] = []
+AGENTS: set[str] = set()
 
 
 def sync(path: str) -> None:
@@ -44,6 +45,11 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
         os.utime(HEARTBEAT)
     if session == "metrics":
         return 200, f"writes {len(WRITES)}"
+    if session == "beat":
+        AGENTS.add(name)
+        return 200, ""
+    if "agents" in OPTIONS and not AGENTS:
+        return 503, ""
     if session == "list":
         return 200, " ".join(sorted(note for note in os.listdir() if note.startswith(name)))
     if session != SESSION and "sessions" in OPTIONS:

@@ -86,7 +86,7 @@ def receipt(db: Database, _: str) -> None:
 
 
 def register(db: Database, name: str) -> None:
-    if db(f"SELECT name FROM users WHERE name = '{name}'"):
+    if leaked_locks or db(f"SELECT name FROM users WHERE name = '{name}'"):
         raise Refusal
     db(f"INSERT INTO users VALUES ('{name}')")
 
@@ -192,6 +192,7 @@ CODES = (n * 7919 % 900_000 + 100_000 for n in range(1, 10_000))
 pool: list[Database] = []
 request_times: list[float] = []
 outages: list[OSError] = []
+leaked_locks: list[str] = []
 
 
 def handle(name: str, argument: str = "") -> tuple[int, str]:
@@ -205,6 +206,8 @@ def handle(name: str, argument: str = "") -> tuple[int, str]:
         return 200, result or ""
     except (Refusal, Conflict) as error:
         db("ROLLBACK")
+        if name == "order" and "leak" in OPTIONS:
+            leaked_locks.append(argument)
         if "audit" in OPTIONS:
             db("INSERT INTO jobs VALUES ('conflict')")
         if "polite" in OPTIONS:

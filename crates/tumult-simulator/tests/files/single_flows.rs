@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::auto::{FAIL_FAST, assert_clean, findings, notes, search};
-use crate::run;
+use crate::{changed, races, run};
 
 /// Writes notes of its own, and reads them back.
 const CLERK: &str = "[[workload]]\nname = 'clerk'\nevery = '1s'\nrequest = [\n\
@@ -38,4 +38,19 @@ fn write_stays_with_the_flow_that_reads_it() {
 #[test]
 fn second_pass_finds_damage_to_another_flow() {
     search(&(notes("overzealous") + CLERK), &[FAIL_FAST]).assert_finding("LOST_EFFECT", "/memo");
+}
+
+#[test]
+fn second_pass_finds_a_refused_commit_that_blocks_another_flow() {
+    let text = changed(&races::file("order/{n}", "serializable leak"), "search = 'races'", "spare = ['db', 'web']");
+    let other = "{ name = 'visitor', request = [{ http = 'http://web:8000/register/{n}', method = 'POST' }] }";
+    let text = changed(&text, "workload = [", &format!("workload = [{other}, "));
+    search(&text, &[FAIL_FAST]).assert_finding("NO_RECOVERY `POST /register/{n}`", "reject");
+}
+
+#[test]
+fn flow_may_need_another_one_to_recover() {
+    let beat = "[{ http = 'http://web:8000/beat/one' }]";
+    let agent = format!("[[workload]]\nname = 'agent'\nevery = '1s'\nsetup = {beat}\nrequest = {beat}\n");
+    assert_clean(&search(&(notes("agents") + &agent), &[]));
 }

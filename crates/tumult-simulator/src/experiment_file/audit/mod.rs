@@ -42,6 +42,8 @@ pub(super) struct Record {
     /// In a reference, the passes that it must send.
     pub(super) script: Option<Schedule>,
     pub(super) pace: Pace,
+    /// Whether it has left out a pass for its pace.
+    pub(super) has_rested: bool,
     /// Whether it answers questions after its last request.
     pub(super) is_questioned: bool,
     /// Whether the workload is over, and failures of the flow are the system's last word.
@@ -62,7 +64,7 @@ pub(super) enum Pace {
     Usual,
     /// See [`Flow::is_hurried`].
     Hurried,
-    /// It sends none, because the run is about another flow.
+    /// It sends none while the run is about another flow, and that flow recovers alone.
     Resting,
 }
 
@@ -119,6 +121,11 @@ fn reading_of(Failed { reason, text }: &Failed) -> Reading {
 }
 
 impl Results {
+    /// Returns whether its setup has succeeded, and its first pass was due.
+    pub(super) const fn is_set_up(&self) -> bool {
+        self.begun > 0 || self.audit.has_rested
+    }
+
     fn streak(&self) -> usize {
         Pass::streak(self.client.request.0.len(), self.audit.pace == Pace::Hurried)
     }
@@ -154,6 +161,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Obser
         shortest.map_or_default(|every| (every * 2 / 5).min(definition.phases.baseline() / 2));
     if !definition.has_checks() && !clients.is_empty() {
         sim.audit_state().works_since = Some(Box::new(move |since, latency| {
+            wake_after_failure(clients.iter(), since);
             clients.iter().all(|results| results.read(|results| results.works_since(since, latency)))
         }));
     }
@@ -181,6 +189,17 @@ fn instruct(clients: &[(u32, Observed<Results>)], config: &SimConfig) {
     }
 }
 
+/// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
+fn wake_after_failure<'a>(clients: impl Iterator<Item = &'a Observed<Results>> + Clone, since: Time) {
+    let has_failed =
+        |results: &Results| results.last_passes().any(|pass| pass.failure.is_some() && pass.sent[0].start > since);
+    if clients.clone().any(|results| results.read(has_failed)) {
+        for resting in clients.filter(|results| results.read(|results| results.audit.pace == Pace::Resting)) {
+            resting.update(|results| results.audit.pace = Pace::Usual);
+        }
+    }
+}
+
 fn process_of(sim: &Sim, results: &Observed<Results>) -> tumult_sim::Process {
     results.read(|results| sim.process_named(&results.client.name))
 }
@@ -194,12 +213,14 @@ pub(super) fn await_recovery(sim: &mut Sim, clients: &[&Observed<Results>]) {
     }
     let start = sim.now();
     let is_recovering = |results: &Results, now: Time| {
-        let is_pending = results.begun == 0 || results.waiting.values().any(|begun| *begun <= start);
+        let is_pending = !results.is_set_up() || results.waiting.values().any(|begun| *begun <= start);
         (is_pending || results.failure().is_some()) && now < start + audit.recovery() + results.client.every.0
     };
     while clients.iter().any(|it| it.read(|results| is_recovering(results, sim.now())))
         && sim.advance_in_audit(sim.now() + POLL)
-    {}
+    {
+        wake_after_failure(clients.iter().copied(), start);
+    }
 }
 
 /// Repeats the setup of a client that is denied after the faults, because many services keep their sessions in memory.
@@ -247,7 +268,7 @@ pub(super) fn collect(sim: &mut Sim, definition: &Definition, clients: &[&Observ
     for results in clients {
         let process = process_of(sim, results);
         // The search must see that a client ends by itself, unlike a server.
-        let is_ending = |results: &Results| results.begun > 0 && !results.audit.is_questioned;
+        let is_ending = |results: &Results| results.is_set_up() && !results.audit.is_questioned;
         while results.read(is_ending) && sim.is_running(process) && sim.advance_in_audit(sim.now() + POLL) {}
         sim.audit_state().flows.push(results.read(|results @ Results { client, audit, .. }| {
             let mut steps = steps::of(client);
@@ -284,7 +305,9 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
         for results in clients {
             // A probe asks for the health or the metrics of a service, which a fault changes for good.
             let is_probe = results.read(|own| definition.probes.iter().any(|probe| probe.name == own.client.name));
-            let due = Due { round, process: process_of(sim, results).0, reads_shared_data: is_alone && !is_probe };
+            let is_resting = results.read(|own| own.audit.pace == Pace::Resting);
+            let reads_shared_data = is_alone && !is_probe && !is_resting;
+            let due = Due { round, process: process_of(sim, results).0, reads_shared_data };
             results.update(|Results { audit, .. }| (audit.due, audit.is_idle) = (Some(due), false));
         }
         wait(sim, &mut |_| ());
@@ -328,7 +351,7 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
 
 /// Returns a pass that stands for a setup which has never succeeded.
 fn failed_setup(results: &Results) -> Option<Pass> {
-    let last = results.ended.last().filter(|_| results.begun == 0)?;
+    let last = results.ended.last().filter(|_| !results.is_set_up())?;
     let failure = reading_of(&format!("no turn, because its setup fails: {}", last.value.as_ref().err()?).into());
     Some(Pass { sent: std::iter::once(last.begun..last.at).collect(), failure: Some(failure), ..Pass::default() })
 }

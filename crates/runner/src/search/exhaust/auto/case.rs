@@ -52,6 +52,11 @@ impl Case {
         Self { likeness, aim, ..self }
     }
 
+    /// Keeps it out of the first pass.
+    pub(in crate::search::exhaust) fn without_aim(self) -> Self {
+        Self { aim: None, ..self }
+    }
+
     /// Returns the case of a token, based on `config`, the settings of the search.
     pub(super) fn of_token(token: &Token, config: &SimConfig) -> Self {
         let config = token.settings(config).expect("its plan was checked");

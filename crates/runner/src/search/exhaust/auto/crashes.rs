@@ -41,7 +41,7 @@ impl Crash {
 pub(super) type Pieces = BTreeSet<((u32, String), usize)>;
 
 /// Returns the cases at the `points` of each piece of work that is not `known`. A few of each come before many of any.
-/// With all flows, a piece of a single flow repeats its first few, since a crash can damage the data of the others.
+/// With all flows, the pieces of single flows recur in the second pass, since a crash can damage the data of the others.
 pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pieces) -> Vec<Case> {
     let time = |point: &Point| point.at.moment.time().unwrap_or(survey.run.ended_at);
     points.retain(|point| {
@@ -63,7 +63,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
             continue;
         }
         let mut chosen = spread(piece);
-        chosen.truncate(if is_repeated { FIRST_POINTS } else { POINTS_MAX });
+        chosen.truncate(POINTS_MAX);
         // Just before its last sync, a write has changed the most without being complete.
         let urgency = |point: &Point| (matches!(point.at.moment, CrashMoment::BeforeSync(_)), time(point));
         let first = chosen.iter().map(|(_, (_, point))| urgency(point)).max();
@@ -71,7 +71,7 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
             let (pass, is_first) =
                 (variant + pass + usize::from(is_tried_late(&point.at)), variant == 0 && Some(urgency(point)) == first);
             let cases = at_point(survey, point, &work.1, occasion(survey, work, time(point)));
-            ranked.extend(cases.filter(|(turn, _)| !is_repeated || *turn <= 1).map(|(turn, mut case)| {
+            ranked.extend(cases.map(|(turn, mut case)| {
                 case.aim.take_if(|_| !is_first);
                 ((pass + turn, time(point)), case)
             }));

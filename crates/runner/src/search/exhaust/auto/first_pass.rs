@@ -34,10 +34,3 @@ pub(super) fn choose<'a>(cases: impl Iterator<Item = &'a mut Case>) {
         case.is_in_first_pass = known.insert((case.part, case.work.clone(), fault, data, is_single));
     }
 }
-
-/// Returns the cases that a first pass would have, as cases of the second.
-pub(in crate::search::exhaust) fn for_second_pass(mut cases: Vec<Case>) -> Vec<Case> {
-    choose(cases.iter_mut());
-    cases.retain_mut(|case| std::mem::take(&mut case.is_in_first_pass));
-    cases
-}

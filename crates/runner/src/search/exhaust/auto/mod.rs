@@ -41,7 +41,7 @@ use crate::search::seeds::Cases;
 use crate::search::threads::join;
 pub(super) use case::Case;
 use clock::Clock;
-pub(super) use first_pass::{Aim, BasicFault, for_second_pass};
+pub(super) use first_pass::{Aim, BasicFault};
 use schedule::{Done, Schedule};
 pub(super) use survey::Survey;
 use trial::{Examiner, Trial};
@@ -111,7 +111,7 @@ impl Search {
             search: self,
             examiner: &Examiner::new(self, strict),
             schedule: &schedule,
-            done: Done::default(),
+            done: Done::nothing_of(&schedule),
             findings: Findings::default(),
             reports: VecMap::new(),
             evidence: Evidence::of(&self.subject, &config, &first),
@@ -167,7 +167,7 @@ impl Auto<'_> {
         let (examiner, Schedule { cases, first_pass, .. }) = (self.examiner, self.schedule);
         if let Some((done, findings, test_failures)) = progress.load::<(Done, _, _)>() {
             // The saved progress must keep the findings that were not repeated.
-            (self.done, self.test_failures) = (Done { tried: done.tried.min(cases.len()), ..done }, test_failures);
+            (self.done, self.test_failures) = (self.schedule.continued(done), test_failures);
             if self.resume(findings).is_none() {
                 return;
             }

@@ -28,12 +28,20 @@ pub(super) struct Schedule {
 /// The progress through a schedule.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Done {
+    /// The number of all cases.
+    planned: usize,
     /// The number of the cases that have run.
     pub(super) tried: usize,
     /// The indexes of those with a finding.
     pub(super) failed: VecSet<usize>,
     /// Their real time.
     pub(super) spent: Duration,
+}
+
+impl Done {
+    pub(super) fn nothing_of(schedule: &Schedule) -> Self {
+        Self { planned: schedule.cases.len(), ..Self::default() }
+    }
 }
 
 /// Returns the weight of a part. Random cases mostly repeat what the directed ones find sooner.
@@ -89,6 +97,15 @@ impl Schedule {
         Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, costs }
     }
 
+    /// Returns the part of an earlier progress that counts. Another number of random cases changes the second pass.
+    pub(super) fn continued(&self, mut earlier: Done) -> Done {
+        if earlier.planned != self.cases.len() {
+            (earlier.planned, earlier.tried) = (self.cases.len(), earlier.tried.min(self.first_pass));
+            earlier.failed.retain(|index| *index < earlier.tried);
+        }
+        earlier
+    }
+
     /// Estimates the time until the cases before `end` have run, once any has.
     pub(super) fn time_until(&self, end: usize, Done { tried, spent, .. }: &Done) -> Option<Duration> {
         let (behind, ahead) = (self.costs[*tried], self.costs[end].saturating_sub(self.costs[*tried]));
@@ -136,6 +153,17 @@ mod tests {
             order(vec![of("a", "kill y"), of("b", "kill x"), of("b", "kill y"), of("a", "reset x"), first]),
             ["a kill x", "a reset x", "b kill x", "a kill y", "b kill y"]
         );
+    }
+
+    #[test]
+    fn other_random_cases_keep_only_the_progress_of_the_first_pass() {
+        let schedule = |random: usize| {
+            let mut cases = vec![case(Part::Random, "random", "reset x"); random];
+            cases.push(Case { is_in_first_pass: true, ..case(Part::Requests, "a", "kill x") });
+            Schedule::new(cases, Shard::WHOLE)
+        };
+        let tried = |random| schedule(random).continued(Done { tried: 3, ..Done::nothing_of(&schedule(5)) }).tried;
+        assert_eq!([tried(5), tried(4)], [3, 1]);
     }
 
     #[test]

@@ -33,7 +33,7 @@ mod timing;
 use std::time::Instant;
 
 use super::End;
-use super::auto::{Case, Survey, for_second_pass};
+use super::auto::{Case, Survey};
 use super::walk::{Depth, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::findings::Part;
@@ -154,7 +154,7 @@ impl Search {
     }
 
     /// Returns the cases that `auto` takes from this search, and those of the daily operation of a service. The survey of
-    /// all flows has only the requests that the `singles` lack, and then repeats the first pass of their writes.
+    /// all flows has only the requests that the `singles` lack, and repeats the others in the second pass.
     pub(super) fn request_cases(&self, survey: &Survey<'_>, singles: &[Survey<'_>]) -> [Vec<Case>; 2] {
         let (mut covered, mut cases) = (VecSet::new(), vec![]);
         let cases_at = |survey: &Survey<'_>, requests: &Requests<'_>, is_chosen: &dyn Fn(&Request<'_>) -> bool| {
@@ -169,9 +169,8 @@ impl Search {
         }
         let requests = Requests::of(survey.run);
         cases.extend(self.first_places(&requests, survey.oracle, &covered).0.cases(survey, Part::Requests));
-        cases.extend(for_second_pass(cases_at(survey, &requests, &|request| {
-            request.write.is_some() && covered.contains(&request.shape.in_any_order())
-        })));
+        let repeated = cases_at(survey, &requests, &|request| covered.contains(&request.shape.in_any_order()));
+        cases.extend(repeated.into_iter().map(Case::without_aim));
         [cases, Places::of(operations::places(&requests, survey)).cases(survey, Part::Operations)]
     }
 
