@@ -212,7 +212,7 @@ static unsigned poll_flag(void) {
 // Waits for as many cycles, and yields in each round.
 static unsigned wait_yielding(void) {
     unsigned start = __builtin_ia32_rdtsc();
-    __asm__ volatile("1: incq %0; mov $24, %%eax; syscall; rdtsc; sub %1, %%eax; cmp $1 << 28, %%eax; jb 1b"
+    __asm__ volatile("1: incq %0; xor %%eax, %%eax; mov $24, %%eax; syscall; rdtsc; sub %1, %%eax; cmp $1 << 28, %%eax; jb 1b"
                      : "+m"(total) : "b"(start) : "rax", "rcx", "rdx", "r11", "cc");
     return (unsigned)__builtin_ia32_rdtsc() - start;
 }
