@@ -271,7 +271,9 @@ impl Auto<'_> {
         }
         if has_news {
             self.prepare_for_signal();
-            lines.into_iter().for_each(|line| self.search.state.announce(line));
+            for line in lines {
+                self.search.state.announce(line);
+            }
         }
         self.passed.extend(run.filter(|run| run.failure.is_none()).map(|run| (self.runs - 1, run)));
     }
