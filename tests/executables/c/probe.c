@@ -223,6 +223,8 @@ static void counter(void) {
     for (volatile int n = 0; n < 8000; n++) __asm__ volatile("xor %%eax, %%eax; rdtsc" ::: "rax", "rdx", "cc");
     printf("%llu\n", __builtin_ia32_rdtsc() - start);
     printf("%u\n", poll_flag());
+    printf("%ld\n", total);
+    total = 0;
     printf("%u\n", wait_yielding());
     printf("%ld\n", total);
     assert(pthread_create(&other, NULL, set_flag, NULL) == 0);

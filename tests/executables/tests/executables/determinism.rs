@@ -78,10 +78,11 @@ fn loop_that_only_waits_for_the_counter_needs_few_reads_and_lets_other_threads_r
     };
     let first = run();
     let numbers: Vec<u64> = first.1.iter().map(|line| line.parse().unwrap()).collect();
-    let [work_ns, timeout_ns, yielding_ns, rounds, flag_ns] = numbers[..] else { panic!("{numbers:?}") };
+    let [work_ns, timeout_ns, rounds, yielding_ns, yields, flag_ns] = numbers[..] else { panic!("{numbers:?}") };
     assert!(work_ns < 10_000_000, "each of 8,000 reads in a loop that works takes about 1 µs: {work_ns}");
-    let timeout = 1 << 28..=(1 << 28) * 9 / 8;
-    assert!(timeout.contains(&timeout_ns) && timeout.contains(&yielding_ns) && rounds < 10_000, "{numbers:?}");
+    for (timeout_ns, rounds) in [(timeout_ns, rounds), (yielding_ns, yields)] {
+        assert!((1 << 28..=(1 << 28) * 9 / 8).contains(&timeout_ns) && rounds < 10_000, "{numbers:?}");
+    }
     assert!((1_000_000..2_000_000).contains(&flag_ns), "the other thread sleeps for 1 ms: {flag_ns}");
     assert_eq!(run(), first);
 }
