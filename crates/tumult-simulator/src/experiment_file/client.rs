@@ -72,7 +72,7 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
         }
         next = next.max(Instant::now()) + every / fault::load_factor();
         if results.read(|results| results.audit.pace == Pace::Resting) {
-            results.update(|results| results.audit.has_rested = true);
+            results.update(|results| results.audit.left_out += 1);
             continue;
         }
         let follows_setup = audit::log_in_again(client, results);

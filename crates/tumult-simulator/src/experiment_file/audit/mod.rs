@@ -42,8 +42,8 @@ pub(super) struct Record {
     /// In a reference, the passes that it must send.
     pub(super) script: Option<Schedule>,
     pub(super) pace: Pace,
-    /// Whether it has left out a pass for its pace.
-    pub(super) has_rested: bool,
+    /// The number of the passes that it has left out while it rested.
+    pub(super) left_out: u64,
     /// Whether it answers questions after its last request.
     pub(super) is_questioned: bool,
     /// Whether the workload is over, and failures of the flow are the system's last word.
@@ -123,7 +123,7 @@ fn reading_of(Failed { reason, text }: &Failed) -> Reading {
 impl Results {
     /// Returns whether its setup has succeeded, and its first pass was due.
     pub(super) const fn is_set_up(&self) -> bool {
-        self.begun > 0 || self.audit.has_rested
+        self.begun > 0 || self.audit.left_out > 0
     }
 
     fn streak(&self) -> usize {
