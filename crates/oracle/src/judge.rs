@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::mismatch::Mismatch;
+use crate::mismatch::{Mismatch, mismatches};
 use crate::nearest::{self, Bounds, Candidate, Nearest};
 use crate::noise::{Noise, Row, View};
 use crate::observation::{Answer, Observation, Place, Question, Round, STATUS, Source};
@@ -74,7 +74,16 @@ pub fn judge(
     };
     let mut noise = profile.noise.clone();
     noise.learn([&usual, &varied]);
-    with(&noise).map_or_default(|(judgement, _)| judgement)
+    let mut judgement = with(&noise).map_or_default(|(judgement, _)| judgement);
+    // The requests of different clients can overlap too. A place is in order if it matches after any of their orders.
+    for schedule in judgement.nearest.in_fixed_orders() {
+        let other = (!judgement.differences.is_empty()).then(|| references(&schedule)).flatten();
+        if let Some(other) = other.filter(|other| other.answered == usual.answered) {
+            let left = mismatches(&noise.view(run), &noise.view(&other), &[]);
+            judgement.differences.retain(|difference| left.iter().any(|mismatch| mismatch.group.0 == difference.place));
+        }
+    }
+    judgement
 }
 
 struct Case<'a> {
@@ -110,6 +119,7 @@ impl Case<'_> {
             let is_reliable =
                 is_reliable && !(self.history.has_repetitions && matches!(harm, Harm::Duplicated | Harm::Wrong));
             let place = &mismatch.group.0;
+            let operation = operation.map(|write| self.sent_writer(write, place));
             let is_same = |known: &&mut Difference| {
                 (known.harm, known.is_reliable, known.operation, &known.place) == (harm, is_reliable, operation, place)
             };
@@ -122,6 +132,12 @@ impl Case<'_> {
         }
         differences.sort_by_key(|difference| (!difference.is_reliable, difference.harm));
         Judgement { differences, nearest: self.history.schedule(&candidate.extents, false), is_complete: *is_certain }
+    }
+
+    /// Returns the `usual` writer of a place, or one that takes its role if its client has sent nothing.
+    fn sent_writer(&self, usual: Operation, place: &Place) -> Operation {
+        let mut writers = [usual].into_iter().chain(self.profile.writers(place).map(|(writer, _)| writer));
+        writers.find(|writer| self.history.passes.iter().any(|pass| pass.client == writer.client)).unwrap_or(usual)
     }
 
     /// Returns the doubtful steps, each with its pass and its extent in the nearest reference.

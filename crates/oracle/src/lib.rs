@@ -15,6 +15,8 @@
 #![forbid(unsafe_code)]
 
 mod baseline;
+#[cfg(test)]
+mod clients_tests;
 mod difference;
 mod guess;
 mod judge;

@@ -1,9 +1,13 @@
 //! [`Schedule`]: the operations of a reference. A [`History`] has one for each way in which its failures can have ended.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+
+/// The time by which a client is ahead of the next one, if a reference must decide their order.
+const HEAD_START: Duration = Duration::from_millis(100);
 
 /// A step in the flow of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,6 +33,20 @@ impl Schedule {
         self.passes.sort_by_key(|pass| pass.at);
         self.passes.truncate(self.passes.len().div_ceil(2));
         self
+    }
+
+    /// Returns the same work with the clients in ascending and in descending order, if there are several. Otherwise chance
+    /// decides between those that send at the same time.
+    pub(crate) fn in_fixed_orders(&self) -> Vec<Self> {
+        let clients: BTreeSet<u32> = self.passes.iter().map(|pass| pass.client).collect();
+        let ordered = |is_ahead: fn(&u32, &u32) -> bool| {
+            let mut schedule = self.clone();
+            for pass in &mut schedule.passes {
+                pass.at += HEAD_START * clients.iter().filter(|other| is_ahead(other, &pass.client)).count() as u32;
+            }
+            schedule
+        };
+        if clients.len() > 1 { vec![ordered(u32::lt), ordered(u32::gt)] } else { vec![] }
     }
 }
 
