@@ -14,6 +14,7 @@ use tumult_base::message::{Operation, Verb};
 use tumult_base::{Time, VecSet, fixed_words};
 use tumult_oracle::{Baseline, Difference, Harm, Observation, Source, Value};
 use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::audit::Audit;
 use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::fault::{ConditionInternals as _, Plan, PlannedFault, What, When};
 use tumult_scenario::requests::Exchange;
@@ -196,6 +197,9 @@ fn undisturbed(config: &SimConfig, run: &RunOutcome, kind: StartKind) -> SimConf
     let waits_for_request = |fault: &PlannedFault| matches!(&fault.when, When::On(on) if on.pattern().is_some());
     config.plan.insert(run.plan.clone()).retain(|fault| kind == StartKind::Upgrade && !waits_for_request(fault));
     (config.search.ends_after, config.search.request_at, config.search.lists_requests) = (Some(kind), None, true);
+    // The audit follows the startup, so brief and patient runs share these references.
+    config.search.audit =
+        config.search.audit.map(|audit| if kind == StartKind::Startup { Audit::Brief } else { audit });
     config
 }
 
