@@ -72,6 +72,20 @@ impl Lineage {
     }
 }
 
+/// Returns the part that a run shares with all runs of its kind, if such runs always follow. Their first snapshot belongs there.
+pub(super) fn common_beginning(config: &SimConfig) -> Option<Position> {
+    let search = &config.search;
+    if search.test.is_some() {
+        Some(Position::SERVERS)
+    } else if let Some(Ok(script)) = search.staging.as_ref().map(|staging| &staging.script) {
+        let before = script.earliest.as_nanos().checked_sub(1).map(Time::from_nanos);
+        common_past(config, config).map(|own| Position { at: own.at.min(before), ..own })
+    } else {
+        let has_usual_start = common_past(config, &SimConfig { plan: None, ..config.clone() }).is_some();
+        (search.audit.is_some() && search.ends_after.is_none() && has_usual_start).then_some(Position::STARTED)
+    }
+}
+
 /// The use of snapshots in one search.
 #[derive(Debug, Default)]
 pub(super) struct Snapshots {

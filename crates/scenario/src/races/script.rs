@@ -14,7 +14,9 @@ pub struct Script {
     pub start: usize,
     /// The time of that exchange.
     pub from: Time,
-    /// Whether that time lies within the startup.
+    /// The earliest such time of any race after the startup. Until then, all of them are the same run.
+    pub earliest: Time,
+    /// Whether its own time lies within the startup.
     pub is_in_startup: bool,
     /// The two sides, indexed by [`Side`].
     pub parties: [Party; 2],

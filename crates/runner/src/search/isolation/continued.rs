@@ -1,13 +1,14 @@
 //! Isolated runs that continue from a snapshot or take one, and the checks that this changes nothing.
 
 use super::Isolator;
+use crate::search::snapshots::common_beginning;
 use crate::search::starts::{STARTS, seed_of_run};
 use crate::search::worker::RunRequest;
 use tumult_base::{Bytes, Seed};
 use tumult_interpose::fork::Slots;
-use tumult_runtime::runtime::snapshots::{Position, Wanted};
+use tumult_runtime::runtime::snapshots::Wanted;
 use tumult_runtime::runtime::{Cause, Failure};
-use tumult_scenario::sim::{RunOutcome, SimConfig, common_past};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 impl Isolator {
     /// Lets runs take snapshots, which keep at most this much memory.
@@ -54,11 +55,11 @@ impl Isolator {
 
     /// Makes a run that may continue from a snapshot, and may take one.
     pub(super) fn run_with_snapshots(&self, config: &SimConfig, request: RunRequest) -> Result<RunOutcome, String> {
-        let (wanted, shares_servers) = (self.snapshots().wanted_by(config), config.search.test.is_some());
+        let wanted = self.snapshots().wanted_by(config);
         // The parts of `auto` take turns. Races and other cases have different starts, and so have their varied references.
         let is_of_auto =
             config.search.site.is_some() || config.search.audit.is_some() || config.search.staging.is_some();
-        let shares_start = shares_servers || wanted == Some(Wanted::SharedStart);
+        let shares_start = config.search.test.is_some() || wanted == Some(Wanted::SharedStart);
         let starts = if is_of_auto {
             2 * STARTS
         } else if shares_start {
@@ -68,13 +69,7 @@ impl Isolator {
         };
         let (mut worker, mut lineage) = self.worker(Some(config), starts)?;
         let from = lineage.latest_for(config).map(|(_, slot)| slot);
-        // Further runs of these kinds always follow.
-        let wanted = match from {
-            None if shares_servers => Some(Wanted::Within(Position::SERVERS)),
-            None if config.search.audit.is_some() && has_usual_start(config) => Some(Wanted::Within(Position::STARTED)),
-            None if has_race(config) => wanted.or_else(|| common_past(config, config).map(Wanted::Within)),
-            _ => wanted,
-        };
+        let wanted = common_beginning(config).filter(|_| from.is_none()).map(Wanted::Within).or(wanted);
         let ((into, freed), size_before) = (lineage.vacancy(from), lineage.size());
         let (slots, room) = (Slots { from, into: wanted.map(|_| into) }, self.snapshots().room(freed));
         let request = request.with_snapshots(slots, wanted.map(|wanted| (wanted, room)));
@@ -116,15 +111,6 @@ impl Isolator {
         }
         Ok(outcome)
     }
-}
-
-fn has_race(config: &SimConfig) -> bool {
-    config.search.staging.as_ref().is_some_and(|staging| staging.script.is_ok())
-}
-
-/// Returns whether a run starts like one without faults, and goes on after that.
-fn has_usual_start(config: &SimConfig) -> bool {
-    config.search.ends_after.is_none() && common_past(config, &SimConfig { plan: None, ..config.clone() }).is_some()
 }
 
 /// Returns the failure of a run whose process has ended before it.

@@ -27,9 +27,12 @@ impl Workload<'_> {
         let mut footprint = self.kind_of(held).footprint.clone();
         footprint.extend(&self.kind_of(other).footprint);
         let (record, is_start) = (&self.run.listing.races, held.origin == Origin::Start);
+        let from = self.exchange(held.start).sent;
+        let first = self.units.iter().find(|unit| self.is_in_period(unit));
         Ok(Script {
             start: held.start,
-            from: self.exchange(held.start).sent,
+            from,
+            earliest: first.map_or(from, |unit| self.exchange(unit.start).sent.min(from)),
             is_in_startup: self.run.listing.startup.contains(&self.exchange(held.start).position),
             parties: [self.party(held), party],
             order: Order::Overlap(call, hold),

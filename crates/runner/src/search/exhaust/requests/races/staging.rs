@@ -41,18 +41,22 @@ impl Races {
         config: &SimConfig,
         plan: Option<&Plan>,
     ) -> Option<SimConfig> {
-        config.search.staging.is_none().then_some(())?;
-        self.known(config).or_else(|| {
-            plan?.iter().any(is_race).then_some(())?;
-            let watching = watching_turns(config);
-            let (in_turns, _) = take_turns_of(&self.survey(runner, &watching), watching);
-            let script = self.script_of(runner, &in_turns);
-            let staging = Staging { script, ..*in_turns.search.staging.expect("its requests take turns") };
-            let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-            known.get_or_default(config.seed).push((unrecorded(config), staging));
-            drop(known);
-            self.known(config)
-        })
+        if config.search.staging.is_some() {
+            return None;
+        }
+        self.known(config).or_else(|| plan?.iter().any(is_race).then(|| self.learn(runner, config))?)
+    }
+
+    /// Makes the runs that yield the staging of a race. Returns the settings with it.
+    fn learn(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<SimConfig> {
+        let watching = watching_turns(config);
+        let (in_turns, _) = take_turns_of(&self.survey(runner, &watching), watching);
+        let script = self.script_of(runner, &in_turns);
+        let staging = Staging { script, ..*in_turns.search.staging.expect("its requests take turns") };
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.get_or_default(config.seed).push((unrecorded(config), staging));
+        drop(known);
+        self.known(config)
     }
 
     /// Makes the run with these settings, which have no script. The races of a search share one that lacks their fault.
