@@ -277,9 +277,12 @@ impl Pipeline<'_, '_> {
     fn sample_until(&mut self, until: Time) -> bool {
         let ready_at = self.x.ready_at();
         loop {
-            if self.x.phases.current() >= Some(Phase::During) && self.x.can_end_early() {
-                (self.times.rollback, self.times.end) = (self.times.rollback.min(self.x.now()), self.x.now());
-                return false;
+            if self.x.phases.current() >= Some(Phase::During) {
+                self.x.wake_clients();
+                if self.x.can_end_early() {
+                    (self.times.rollback, self.times.end) = (self.times.rollback.min(self.x.now()), self.x.now());
+                    return false;
+                }
             }
             let due = |s: &super::experiment::Sampled| {
                 let last = s.series.last_at().unwrap_or(ready_at);

@@ -1,5 +1,6 @@
 //! Methods of [`Sim`] that let the system recover for an [audit](crate::audit), and collect its observations.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use super::{PlannedFaultInternals as _, Process, Sim, SimConfig};
@@ -13,22 +14,28 @@ use tumult_base::{ProcessId, Time};
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
 
-type WorksSince = Box<dyn Fn(Time, Duration) -> bool>;
-type Instruct = Box<dyn Fn(&SimConfig)>;
+/// The clients that record their flows.
+pub trait Clients {
+    /// Tells them what the search wants of them.
+    fn instruct(&self, config: &SimConfig);
+    /// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
+    fn wake_after_failure(&self, since: Time);
+    /// Returns whether all flows have worked since a time, with at most a latency.
+    fn work_since(&self, since: Time, latency: Duration) -> bool;
+}
 
 /// The state of a run that concerns its audit.
 #[derive(Default)]
-#[expect(missing_debug_implementations, reason = "it has a closure")]
+#[expect(missing_debug_implementations, reason = "it has a trait object")]
 pub struct AuditState {
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
     /// The ready-made servers on which the code under test relies.
     pub dependencies: Vec<Process>,
-    /// Returns whether all flows have worked since a time, with at most a latency. Only a test without checks of its own has it.
-    /// It is called once the faults have healed, and wakes the clients that rest if a flow still fails.
-    pub works_since: Option<WorksSince>,
-    /// Tells the clients what the search wants of them, if they record their flows.
-    pub instruct: Option<Instruct>,
+    /// These clients.
+    pub clients: Option<Rc<dyn Clients>>,
+    /// Whether the phases may end once their flows work again. A declared check needs all of them.
+    pub can_end_early: bool,
     /// A time after the startup in which these clients at most log in, and in which no fault can occur.
     pub time_before_passes: Duration,
     /// The data of the servers, once it is read.
@@ -99,7 +106,7 @@ impl Sim {
 
     /// Instructs the clients. Returns the time of the last pass if the run is a reference.
     pub(crate) fn instruct_clients(&self) -> Option<Time> {
-        self.audit.instruct.as_ref()?(&self.config);
+        self.audit.clients.as_ref()?.instruct(&self.config);
         let last = self.config.search.schedule.as_ref()?.passes.iter().map(|pass| pass.at).max();
         Some(self.ready_at() + last.unwrap_or_default())
     }
@@ -109,21 +116,32 @@ impl Sim {
         self.audit.last_state = Some(LastState { at: self.now(), dumps: self.read_data(|_| true, Scope::Rows) });
     }
 
-    /// Returns whether the rest of the phases can be left out, because the system has recovered from the faults of a search
-    /// or keeps failing to start. The undisturbed run of a single flow ends once that flow has worked in DURING.
+    /// Returns the clients and the time from which they must work, once the phases of a run only wait for that. In the
+    /// undisturbed run of a single flow, that time is the beginning of DURING.
+    fn awaited_recovery(&self) -> Option<(&dyn Clients, Time)> {
+        let is_disturbed = self.has_searched_fault();
+        let is_due = self.config.search.audit.is_some() && (is_disturbed || self.config.search.only_flow.is_some());
+        let clients = self.audit.clients.as_deref().filter(|_| is_due && self.audit.can_end_early)?;
+        let faults = self.fault_outcomes();
+        let calm = calm_since(&faults).or_else(|| (!is_disturbed).then_some(self.faults.period.begun_at))?;
+        faults.iter().all(|fault| fault.injected_at.is_some() && !fault.is_active()).then_some((clients, calm))
+    }
+
+    /// Wakes the resting clients if a flow still fails after the faults.
+    pub(crate) fn wake_clients(&self) {
+        if let Some((clients, calm)) = self.awaited_recovery() {
+            clients.wake_after_failure(calm);
+        }
+    }
+
+    /// Returns whether the rest of the phases can be left out, because the system has recovered or keeps failing to start.
     pub(crate) fn can_end_early(&self) -> bool {
-        let is_due = self.has_searched_fault() || self.config.search.only_flow.is_some();
-        let audit = self.config.search.audit.filter(|_| is_due);
-        audit.zip(self.audit.works_since.as_ref()).is_some_and(|(audit, works_since)| {
-            // A slow flow is a suspicion, which only more of the load can confirm.
-            let latency = if audit == Audit::Brief { Duration::MAX } else { Pass::FAST };
-            let faults = self.fault_outcomes();
-            let calm =
-                calm_since(&faults).or_else(|| (!self.has_searched_fault()).then_some(self.faults.period.begun_at));
-            let keeps_failing = || self.processes().into_iter().any(|server| self.keeps_failing(server, &faults));
-            faults.iter().all(|it| it.injected_at.is_some() && !it.is_active())
-                && (calm.is_some_and(|calm| works_since(calm, latency)) || keeps_failing())
-        })
+        let Some((clients, calm)) = self.awaited_recovery() else { return false };
+        // A slow flow is a suspicion, which only more of the load can confirm.
+        let latency = if self.config.search.audit == Some(Audit::Brief) { Duration::MAX } else { Pass::FAST };
+        let faults = self.fault_outcomes();
+        clients.work_since(calm, latency)
+            || self.processes().into_iter().any(|server| self.keeps_failing(server, &faults))
     }
 
     fn keeps_failing(&self, server: Process, faults: &[Outcome]) -> bool {

@@ -76,7 +76,7 @@ use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
 use tumult_runtime::runtime::{Factory, Guard, Locator, Run};
 
-pub use audit::AuditState;
+pub use audit::{AuditState, Clients};
 pub use common_past::common_past;
 pub use config::{FaultSite, SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;

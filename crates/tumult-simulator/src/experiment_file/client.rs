@@ -9,7 +9,7 @@ use tumult_runtime::runtime;
 use tumult_sim::experiments::Phases;
 use tumult_sim::{Observed, Time, fault, time, trace, verdict};
 
-use super::audit::{Pace, PassState};
+use super::audit::PassState;
 use super::definition::Client;
 use super::http::Role;
 use super::placeholders::Capture;
@@ -71,7 +71,7 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             break;
         }
         next = next.max(Instant::now()) + every / fault::load_factor();
-        if results.read(|results| results.audit.pace == Pace::Resting) {
+        if results.read(Results::rests) {
             results.update(|results| results.audit.left_out += 1);
             continue;
         }

@@ -2,21 +2,22 @@
 //!
 //! After POST, each client keeps sending until its flow works. In a `reference`, it follows a schedule instead. Once the
 //! background work is done, the servers are read, and the clients repeat their `reads`. `steps` tells reads from writes,
-//! and `expiry` keeps the data that would be gone by then.
+//! `pace` lets clients rest, and `expiry` keeps the data that would be gone by then.
 
 mod expiry;
+mod pace;
 mod reads;
 mod reference;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_base::VecMap;
 use tumult_oracle::{Look, Question, Round, Schedule};
-use tumult_scenario::audit::{self, Audit, Flow, Pass, Reading};
-use tumult_scenario::fault::PlannedFault;
-use tumult_scenario::sim::{PlannedFaultInternals as _, SimConfig, SimInternals as _};
+use tumult_scenario::audit::{self, Flow, Pass, Reading};
+use tumult_scenario::sim::{PlannedFaultInternals as _, SimInternals as _};
 use tumult_sim::{Observed, Sim, Time, time};
 
 use super::definition::{Client, Definition, Request};
@@ -26,6 +27,7 @@ use super::request::{Answer, Failed, Reason, send};
 use super::results::Results;
 use super::session::Session;
 use expiry::{WatchedKeys, WatchedReads};
+use pace::{Pace, Paced};
 pub(super) use reads::answer_questions;
 pub(super) use reference::follow;
 
@@ -41,7 +43,7 @@ pub(super) struct Record {
     pub(super) passes: BTreeMap<u64, PassState>,
     /// In a reference, the passes that it must send.
     pub(super) script: Option<Schedule>,
-    pub(super) pace: Pace,
+    pace: Pace,
     /// The number of the passes that it has left out while it rested.
     pub(super) left_out: u64,
     /// Whether it answers questions after its last request.
@@ -55,17 +57,6 @@ pub(super) struct Record {
     is_idle: bool,
     replies: VecMap<Question, Reading>,
     watched: WatchedReads,
-}
-
-/// The passes that a client sends, unless it has a script.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Pace {
-    #[default]
-    Usual,
-    /// See [`Flow::is_hurried`].
-    Hurried,
-    /// It sends none while the run is about another flow, and that flow recovers alone.
-    Resting,
 }
 
 /// The round of questions that a client must ask now.
@@ -139,65 +130,18 @@ impl Results {
     fn failure(&self) -> Option<&Reading> {
         self.last_passes().find_map(|pass| pass.failure.as_ref())
     }
-
-    /// Returns whether the flow has worked since a time, with at most a latency.
-    fn works_since(&self, since: Time, latency: Duration) -> bool {
-        let is_good = |pass: &&Pass| {
-            let is_fast = pass.sent.iter().all(|sent| sent.end - sent.start <= latency);
-            pass.failure.is_none() && pass.sent[0].start > since && is_fast
-        };
-        self.audit.pace == Pace::Resting || self.last_passes().filter(is_good).count() == self.streak()
-    }
 }
 
 /// Lets the search instruct the clients. Unless the file has checks that need the phases, these end once all flows work again.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
-    let with_process = |results: &Observed<Results>| (process_of(sim, results).0, results.clone());
-    let with_processes: Vec<_> = clients.iter().map(with_process).collect();
-    sim.audit_state().instruct = Some(Box::new(move |config| instruct(&with_processes, config)));
+    sim.audit_state().can_end_early = !definition.has_checks() && !clients.is_empty();
+    let with_process = |results: Observed<Results>| (process_of(sim, &results).0, results);
+    let clients = Paced(clients.into_iter().map(with_process).collect());
+    sim.audit_state().clients = Some(Rc::new(clients));
     // A client begins half an interval after its setup.
     let shortest = definition.clients().map(|(_, client)| client.every.0).min();
     sim.audit_state().time_before_passes =
         shortest.map_or_default(|every| (every * 2 / 5).min(definition.phases.baseline() / 2));
-    if !definition.has_checks() && !clients.is_empty() {
-        sim.audit_state().works_since = Some(Box::new(move |since, latency| {
-            wake_after_failure(clients.iter(), since);
-            clients.iter().all(|results| results.read(|results| results.works_since(since, latency)))
-        }));
-    }
-}
-
-/// Gives the clients, each with its number, their schedules. Lets the others rest if the run has only one flow.
-fn instruct(clients: &[(u32, Observed<Results>)], config: &SimConfig) {
-    let search = &config.search;
-    let has_name = |results: &Observed<Results>, name: &str| results.read(|results| results.client.name == name);
-    // The file may have changed since a token was made.
-    let only = search.only_flow.as_deref().filter(|name| clients.iter().any(|(_, results)| has_name(results, name)));
-    let is_disturbed = config.plan.iter().flatten().any(PlannedFault::is_searched);
-    for (process, results) in clients {
-        let pace = match only {
-            Some(name) if !has_name(results, name) => Pace::Resting,
-            Some(_) if is_disturbed && search.audit == Some(Audit::Brief) => Pace::Hurried,
-            _ => Pace::Usual,
-        };
-        results.update(|results| results.audit.pace = pace);
-        if let Some(mut script) = search.schedule.as_deref().cloned() {
-            expiry::begin(results, *process, search.timing.as_deref());
-            script.passes.retain(|pass| pass.client == *process);
-            results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
-        }
-    }
-}
-
-/// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
-fn wake_after_failure<'a>(clients: impl Iterator<Item = &'a Observed<Results>> + Clone, since: Time) {
-    let has_failed =
-        |results: &Results| results.last_passes().any(|pass| pass.failure.is_some() && pass.sent[0].start > since);
-    if clients.clone().any(|results| results.read(has_failed)) {
-        for resting in clients.filter(|results| results.read(|results| results.audit.pace == Pace::Resting)) {
-            resting.update(|results| results.audit.pace = Pace::Usual);
-        }
-    }
 }
 
 fn process_of(sim: &Sim, results: &Observed<Results>) -> tumult_sim::Process {
@@ -219,7 +163,7 @@ pub(super) fn await_recovery(sim: &mut Sim, clients: &[&Observed<Results>]) {
     while clients.iter().any(|it| it.read(|results| is_recovering(results, sim.now())))
         && sim.advance_in_audit(sim.now() + POLL)
     {
-        wake_after_failure(clients.iter().copied(), start);
+        sim.audit_state().clients.iter().for_each(|all| all.wake_after_failure(start));
     }
 }
 
@@ -305,8 +249,7 @@ fn question(sim: &mut Sim, definition: &Definition, clients: &[&Observed<Results
         for results in clients {
             // A probe asks for the health or the metrics of a service, which a fault changes for good.
             let is_probe = results.read(|own| definition.probes.iter().any(|probe| probe.name == own.client.name));
-            let is_resting = results.read(|own| own.audit.pace == Pace::Resting);
-            let reads_shared_data = is_alone && !is_probe && !is_resting;
+            let reads_shared_data = is_alone && !is_probe && !results.read(Results::rests);
             let due = Due { round, process: process_of(sim, results).0, reads_shared_data };
             results.update(|Results { audit, .. }| (audit.due, audit.is_idle) = (Some(due), false));
         }
