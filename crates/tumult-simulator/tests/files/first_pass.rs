@@ -47,6 +47,17 @@ fn each_write_of_concurrent_flows_races_with_its_copy() {
 }
 
 #[test]
+fn poll_that_takes_a_job_counts_beside_one_that_finds_none() {
+    let text = "title = 'notes'\nphases = { warmup = '0s', baseline = '2s', during = '3s' }\n\
+        servers = [{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE jobs (n int, done bool)' }]\n\
+        workload = [{ name = 'user', every = '1s', request.sql = 'INSERT INTO jobs VALUES ({n}, false)' }]\n\
+        [[machines]]\nname = 'worker'\nrestart = 'always'\n\
+        command = ['sh', '-c', 'while sleep 0.3; do psql -h db -U postgres -c \"UPDATE jobs SET done = true WHERE NOT done\"; done']";
+    let ran = search(text, &BRIEFLY);
+    assert_eq!(first_pass(&ran, "requests", "the work of worker"), 2 * 3, "{}", findings(&ran));
+}
+
+#[test]
 fn running_out_of_time_passes_only_after_the_first_pass() {
     let variables = [&BRIEFLY[..], &[("TUMULT_SHARD", "1/5")]].concat();
     let (mut ran, mut tried) = (run("auto-resumed.toml", notes(""), &variables), 1);

@@ -19,7 +19,7 @@ pub(in crate::search::exhaust) enum BasicFault {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::search::exhaust) struct Aim {
     pub(in crate::search::exhaust) fault: BasicFault,
-    /// The tables, keys, paths or disk of the write. They tell the writes of one piece of work apart.
+    /// The tables, keys, paths or disk of the write, and its result. They tell the writes of one piece of work apart.
     pub(in crate::search::exhaust) data: VecSet<String>,
 }
 

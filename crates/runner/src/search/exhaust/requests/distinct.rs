@@ -28,7 +28,7 @@ pub(super) struct Request<'a> {
     pub(super) is_answered: bool,
     /// Whether it is the first one of its shape.
     pub(super) is_first: bool,
-    /// The data of the write that it completes, if it does.
+    /// The data and the result of the write that it completes, if it does.
     pub(super) write: Option<VecSet<String>>,
 }
 
@@ -69,7 +69,7 @@ impl<'a> Requests<'a> {
                 (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, &ended[index], period.start))?;
             // A request that reaches beyond the period lacks one of its two moments.
             let is_first = known.insert((shape.clone(), is_sent, is_answered));
-            let write = completed_write(exchange, &ended[index]);
+            let write = completed_write(exchange, exchanges, &ended[index]);
             Some(Request { index, exchange, shape, is_sent, is_answered, is_first, write })
         };
         Self { run, all: exchanges.iter().enumerate().filter_map(request).collect(), is_of_startup: false, period }

@@ -44,7 +44,6 @@ impl Shape {
             let turn = exchange.earlier(all).take_while(|it| it.position >= first).take(TURNS_MAX).count();
             return Self { route, turn, result: exchange.reply.as_ref().map(|_| String::new()), ..Self::default() };
         };
-        let commits = main.operation().is_some_and(|operation| operation.verb == Verb::Commit);
         // A fault at the preparation of a statement equals one before its execution.
         let count = if only_prepares(exchange) { 1 } else { WORDS_OF_STATEMENT };
         let later = &all[all.partition_point(|it| it.position <= exchange.position)..];
@@ -55,12 +54,9 @@ impl Shape {
             operations: exchange.operations().chain(ended.iter().copied()).map(|it| it.kind.clone()).collect(),
             turn: 0,
             is_repeated: next.and_then(main_message).is_some_and(|it| outline(it, count) == outline(main, count)),
-            context: context(exchange, all).filter(|_| commits),
+            context: context(exchange, all).filter(|_| commits(exchange)),
             result: exchange.reply.as_ref().map(|_| result(exchange)),
-            blanks: BLANKS
-                .into_iter()
-                .filter(|blank| main_reply(exchange).is_some_and(|it| it.text.contains(blank)))
-                .collect(),
+            blanks: blanks(exchange),
         }
     }
 
@@ -73,6 +69,14 @@ impl Shape {
     pub(super) fn unanswered(&self) -> Self {
         Self { result: None, blanks: vec![], is_repeated: false, ..self.clone() }
     }
+}
+
+fn commits(exchange: &Exchange) -> bool {
+    main_message(exchange).and_then(Message::operation).is_some_and(|operation| operation.verb == Verb::Commit)
+}
+
+fn blanks(exchange: &Exchange) -> Vec<&'static str> {
+    BLANKS.into_iter().filter(|blank| main_reply(exchange).is_some_and(|reply| reply.text.contains(blank))).collect()
 }
 
 /// Returns the message of a request that says most; `None` if it is unreadable.
@@ -102,14 +106,16 @@ pub(super) fn may_write(exchange: &Exchange) -> bool {
     exchange.operations().any(writes) || exchange.operations().next().is_none() && !only_prepares(exchange)
 }
 
-/// Returns the tables, keys or paths, without their values, of the write that a request completes. It ends the transactions
-/// of the operations `ended`.
-pub(super) fn completed_write(exchange: &Exchange, ended: &[&Operation]) -> Option<VecSet<String>> {
+/// Describes the write that one of `all` requests completes, which ends the transactions of the operations `ended`: by its
+/// tables, keys or paths without their values, and by its result. A poll that finds nothing must not stand for one that takes a job.
+pub(super) fn completed_write(exchange: &Exchange, all: &[Exchange], ended: &[&Operation]) -> Option<VecSet<String>> {
     let session = exchange.reply_parts().iter().rev().find_map(|message| message.session);
     let targets = exchange.operations().chain(ended.iter().copied()).flat_map(|operation| &operation.targets);
-    let data: VecSet<String> = targets.map(|target| fixed_words(target).collect()).collect();
+    let mut data: VecSet<String> = targets.map(|target| fixed_words(target).collect()).collect();
     let names_its_targets = |operation: &Operation| matches!(operation.verb, Verb::Commit | Verb::Idempotent);
     let only_read = data.is_empty() && exchange.operations().any(names_its_targets);
+    let last = exchange.earlier(all).next().filter(|_| commits(exchange)).unwrap_or(exchange);
+    data.insert(format!("{} {:?}", result(last), blanks(last)));
     (may_write(exchange) && !only_read && session.is_none_or(|session| session == Session::Idle)).then_some(data)
 }
 
