@@ -134,7 +134,7 @@ impl Ticker {
             while stopped.recv_timeout((interval / TICKS).max(TICK_MIN)) == Err(RecvTimeoutError::Timeout) {
                 for line in lines.due(&state, begun.elapsed()) {
                     let mut err = std::io::stderr();
-                    // On a terminal, the line replaces that of an explanation or of an exhaustive search.
+                    // On a terminal, the line replaces that of an explanation.
                     let erase = if err.is_terminal() { "\x1b[K" } else { "" };
                     // Progress output is best effort: errors are ignored, also that of starting the thread.
                     drop(err.write_all(format!("{erase}{prefix}{}\n", visible(&line)).as_bytes()));

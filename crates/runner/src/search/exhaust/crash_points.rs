@@ -125,7 +125,7 @@ impl Search {
         let mut first = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         let points = if first.failure.is_none() { ordered_points(&mut first) } else { vec![] };
         let (ready_at, process_names) = (first.executables.ready_at, first.process_names.clone());
-        let mut walk = Walk::new((self, runner), (&config, first), "crash points", begun);
+        let mut walk = Walk::new((self, runner), (&config, first), "crash points");
         let crashes = CrashSearch { search: self, runner, config, ready_at, process_names };
         let mut extent = CrashStates::default();
         let states: Vec<&[Lost]> = points.iter().map(|it| extent.add_point(&it.at, &mut self.state.ledger())).collect();

@@ -86,7 +86,7 @@ impl Search {
         let first = runner.run_one(&plain, true, Padding::NONE);
         let (mut plans, mut tolerated) = (vec![], first.failure.is_none().then_some(0));
         let mut next = longer(&[], steps_of(&first));
-        let mut walk = Walk::new((self, runner), (&plain, first), "plans", begun);
+        let mut walk = Walk::new((self, runner), (&plain, first), "plans");
         let mut end = if tolerated.is_some() { End::Passed } else { End::Failed };
         for faults in 1..=bounds.faults {
             plans.append(&mut next);

@@ -1,13 +1,12 @@
-//! The progress of an exhaustive search: shown on a terminal, and saved so that an interrupted search can continue.
+//! [`Progress`]: the saved state from which an interrupted search continues.
 //!
-//! The file contains the number of plans that have passed, and the identity of the search: its test, its bounds, the trace
-//! of its first run, and the contents of the test program and of the real files that it uses. Their times do not count, so a
-//! fresh checkout continues. If the identity differs, the search starts from the beginning. A finished search removes the file.
+//! Besides that state, the file has the identity of the search: its test, its bounds, the trace of its first run, and the
+//! contents of the test program and of the real files that it uses. Their times do not count, so a fresh checkout continues.
+//! If the identity differs, the search starts from the beginning. A finished search removes the file.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -24,7 +23,7 @@ use tumult_scenario::sim::RunOutcome;
 
 /// Name of the file in the folder of the test's artifacts.
 const FILE: &str = "exhaustive.progress";
-/// Interval between two updates of the file and of the terminal.
+/// Interval between two updates of the file.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The contents of the file.
@@ -43,26 +42,16 @@ pub(super) struct Progress {
     inputs: Vec<PathBuf>,
     /// The hash of their contents. Most searches end before they need it.
     version: OnceCell<u64>,
-    /// The things that are counted, in the plural.
-    pub(super) unit: &'static str,
-    begun: Instant,
     updated: Instant,
-    shown: bool,
 }
 
 impl Progress {
     /// Creates the progress of a search. Without a folder, nothing is saved.
-    pub(super) fn new(
-        folder: Option<&Path>,
-        identity: &str,
-        first: &RunOutcome,
-        unit: &'static str,
-        begun: Instant,
-    ) -> Self {
+    pub(super) fn new(folder: Option<&Path>, identity: &str, first: &RunOutcome) -> Self {
         let used = first.executables.files.iter().chain(&first.executables.inputs).filter(|path| *path != PROCESSOR);
         let inputs = used.map(PathBuf::from).chain(std::env::current_exe()).collect();
         let (path, identity) = (folder.map(|folder| folder.join(FILE)), format!("{identity} {}", first.trace));
-        Self { path, identity, inputs, version: OnceCell::new(), unit, begun, updated: begun, shown: false }
+        Self { path, identity, inputs, version: OnceCell::new(), updated: Instant::now() }
     }
 
     /// Returns the identity of the search, with the version of its files.
@@ -73,14 +62,6 @@ impl Progress {
             paths.iter().map(|path| version(path, artifacts.as_deref())).fold(0, u64::wrapping_add)
         });
         format!("{} {version:x}", self.identity)
-    }
-
-    /// Returns how many of `total` plans with this many faults an interrupted search has run.
-    pub(super) fn resume(&self, faults: u32, total: usize) -> usize {
-        let saved = self.load::<(u32, usize)>().filter(|(round, passed)| *round == faults && *passed <= total);
-        let Some((_, passed)) = saved else { return 0 };
-        eprintln!("note: continuing an interrupted search: {passed} of {total} {} have passed already", self.unit);
-        passed
     }
 
     /// Returns the state that an interrupted search has saved.
@@ -106,42 +87,30 @@ impl Progress {
         saved.map(|saved| saved.state)
     }
 
-    /// Saves the state, at most once in each interval, or at once if the search is about to end.
-    pub(super) fn save(&mut self, state: impl Serialize, ends: bool) {
-        let Some(path) = self.path.as_ref().filter(|_| ends || self.updated.elapsed() >= INTERVAL) else { return };
+    /// Keeps the last state of a round. Without one, nothing is left to continue.
+    pub(super) fn end(&mut self, state: Option<impl Serialize>) {
+        match state {
+            Some(state) => self.save(state),
+            // Usually there is no such file.
+            None => drop(self.path.as_ref().map(fs::remove_file)),
+        }
+    }
+
+    /// Saves the state after a case, at most once in each interval.
+    pub(super) fn update(&mut self, state: impl Serialize) {
+        if self.updated.elapsed() >= INTERVAL {
+            self.save(state);
+        }
+    }
+
+    fn save(&mut self, state: impl Serialize) {
+        let Some(path) = &self.path else { return };
         self.updated = Instant::now();
         let json = serde_json::to_string(&Saved { identity: self.identity(), state }).expect("it is serializable");
         if let Err(error) = atomic_file::replace(path, masked_record(&json).as_bytes()) {
             eprintln!("note: {error}; an interrupted search will start from the beginning");
             self.path = None;
         }
-    }
-
-    /// Shows the progress and saves it, at most once in each interval, or at once if the search is about to `end`.
-    pub(super) fn update(&mut self, faults: u32, passed: usize, total: usize, saves: bool, ends: bool) {
-        if !ends && self.updated.elapsed() < INTERVAL {
-            return;
-        }
-        self.updated = Instant::now();
-        let mut err = std::io::stderr();
-        if err.is_terminal() {
-            let (seconds, unit) = (self.begun.elapsed().as_secs(), self.unit);
-            // Progress output is best effort: write errors are ignored.
-            drop(write!(err, "\r exhaustive: {passed} of {total} {unit} of round {faults} done, {seconds} s \r"));
-            self.shown = true;
-        }
-        if saves {
-            self.save((faults, passed), true);
-        }
-    }
-
-    /// Clears the line on the terminal, and removes the file.
-    pub(super) fn clear(&mut self) {
-        if std::mem::take(&mut self.shown) {
-            drop(write!(std::io::stderr(), "\r{:70}\r", ""));
-        }
-        // Usually there is no such file.
-        drop(self.path.as_ref().map(fs::remove_file));
     }
 }
 

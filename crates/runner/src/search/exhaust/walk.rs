@@ -34,6 +34,8 @@ pub(super) struct Walk<'a> {
     /// Decides whether the walk continues after a failure.
     runner: &'a Runner<'a>,
     progress: Progress,
+    /// The name of its points, in the plural.
+    unit: &'static str,
     /// The run without a fault has the number 0, and the others follow in the order of the `trials`.
     pub(super) digests: Vec<(u64, RunDigest)>,
     trials: Vec<Trial>,
@@ -64,14 +66,14 @@ impl<'a> Walk<'a> {
         (search, runner): (&'a Search, &'a Runner<'a>),
         (config, first): (&SimConfig, RunOutcome),
         unit: &'static str,
-        begun: Instant,
     ) -> Self {
-        let progress = Progress::new(search.folder.as_deref(), &search.identity(config), &first, unit, begun);
+        let progress = Progress::new(search.folder.as_deref(), &search.identity(config), &first);
         let digests = vec![(0, search.digest(0, config, first))];
         Self {
             search,
             runner,
             progress,
+            unit,
             digests,
             trials: vec![],
             test_failures: vec![],
@@ -90,14 +92,19 @@ impl<'a> Walk<'a> {
         config_of: &(dyn Fn(Trial) -> SimConfig + Sync),
         follow: &(dyn Fn(&RunOutcome) -> T + Sync),
     ) -> (End, Vec<(Trial, T)>) {
-        let Self { search, runner, progress, digests, trials, test_failures, done, .. } = self;
+        let Self { search, runner, progress, unit, digests, trials, test_failures, done, .. } = self;
         let (search, runner, mut followed, mut has_failed) = (*search, *runner, vec![], false);
         if digests[0].1.failure.is_some() {
             return (End::Failed, followed);
         }
         (self.total, self.can_resume) = (counts.len(), can_resume);
-        if can_resume {
-            *done = progress.resume(faults, counts.len()).max(*done);
+        let saved = can_resume.then(|| progress.load::<(u32, usize)>()).flatten();
+        if let Some((_, passed)) = saved.filter(|(round, passed)| *round == faults && *passed <= counts.len()) {
+            eprintln!(
+                "note: continuing an interrupted search: {passed} of {} {unit} have passed already",
+                counts.len()
+            );
+            *done = passed.max(*done);
         }
         let first = digests.len() as u64;
         // The first point ignores the time budget, so that each search checks something, and the next one goes on.
@@ -122,21 +129,24 @@ impl<'a> Walk<'a> {
             test_failures.extend(caused);
             digests.push((number, digest));
             *done = points_before(number + 1);
-            progress.update(faults, *done, counts.len(), can_resume && !has_failed, false);
+            if can_resume && !has_failed {
+                progress.update((faults, *done));
+            }
             ControlFlow::Continue(())
         };
         let case = &|number: u64| (number, config_of(trials[number as usize - 1]));
         let round = Round { numbers: first..trials.len() as u64 + 1, case, digest: &digest, observe };
         let limits = Limits { exempt, after_failure: search.after_failure, ..Limits::default() };
         search.state.while_walking(|| runner.explore(round, limits));
-        if !has_failed && *done < counts.len() {
-            progress.update(faults, *done, counts.len(), can_resume, true);
-            return (End::Interrupted, followed);
-        }
+        let end = match (has_failed, *done < counts.len()) {
+            (true, _) => End::Failed,
+            (false, true) => End::Interrupted,
+            (false, false) => End::Passed,
+        };
         if can_resume || has_failed {
-            progress.clear();
+            progress.end((end == End::Interrupted).then_some((faults, *done)));
         }
-        (if has_failed { End::Failed } else { End::Passed }, followed)
+        (end, followed)
     }
 
     /// Returns the runs that have failed with a fault of the search.
@@ -147,7 +157,7 @@ impl<'a> Walk<'a> {
 
     /// Reports the first failure with the `note`, or else prints the note of a search that has passed.
     pub(super) fn conclude(self, end: End, note: &str, begun: Instant) -> Found {
-        let Self { search, runner, progress, digests, test_failures, done, total, can_resume, .. } = self;
+        let Self { search, runner, unit, digests, test_failures, done, total, can_resume, .. } = self;
         let mut one = Search { cases: Cases::Given(vec![search.only_case().0]), ..search.clone() };
         one.warnings.extend((end == End::Failed).then(|| note.to_owned()));
         let mut found = one.conclude(runner, &digests, None, begun.elapsed());
@@ -157,8 +167,7 @@ impl<'a> Walk<'a> {
             return found;
         }
         found.ledger.record(Obligation::Search, "", end == End::Passed, &|| {
-            let (unit, fix) =
-                (progress.unit, if can_resume { "run the test again to continue" } else { "allow more time" });
+            let fix = if can_resume { "run the test again to continue" } else { "allow more time" };
             format!("the time budget ended the search after {done} of {total} {unit}; {fix}")
         });
         if !search.subject.is_ordinary() && search.in_harness && end == End::Passed && total > 0 {

@@ -7,7 +7,7 @@ use super::crashes::Crash;
 use crate::search::exhaust::requests::SHORT;
 use crate::search::findings::{Finding, Part, Stop};
 use crate::search::token::Token;
-use tumult_scenario::fault::{PlannedFault, What};
+use tumult_scenario::fault::{PlannedFault, Rival, What};
 use tumult_scenario::sim::{FaultSite, PlannedFaultInternals as _, START_UP_CYCLE, SimConfig};
 
 /// The work of a case whose faults are aimed at none.
@@ -48,7 +48,8 @@ impl Case {
         case
     }
 
-    pub(in crate::search::exhaust) fn with_traits(self, aim: Option<Aim>, likeness: String) -> Self {
+    /// Gives it the two facts by which it is chosen for the first pass, and ordered within the second.
+    pub(in crate::search::exhaust) fn ranked_by(self, aim: Option<Aim>, likeness: String) -> Self {
         Self { likeness, aim, ..self }
     }
 
@@ -83,7 +84,8 @@ impl Case {
         self.config.plan.iter().flatten().filter(|fault| fault.is_searched())
     }
 
-    /// Estimates its real time with its references, in that of a race.
+    /// Estimates its real time with its references, in that of a race. The weights were measured with one web service.
+    /// They only order the cases, and scale the estimate of the remaining time.
     pub(super) fn cost(&self) -> u32 {
         /// The cost of starting one machine, and the factor by which a long fault prolongs the workload.
         const START: u32 = 10;
@@ -95,7 +97,9 @@ impl Case {
         };
         let is_long = self.faults().any(|fault| fault.lasts > Some(SHORT));
         let stops = self.faults().filter(|fault| stop_of(fault) != Stop::None).count() as u32;
-        workload * if is_long { LONG_FAULT } else { 1 } + START * (stops + u32::from(self.part == Part::Startup))
+        let adds_instance = self.faults().any(|fault| matches!(fault.what, What::Race(_, Rival::Instance, _)));
+        let starts = stops + u32::from(self.part == Part::Startup) + u32::from(adds_instance);
+        workload * if is_long { LONG_FAULT } else { 1 } + START * starts
     }
 
     /// Returns whether its fault disturbs no other work.

@@ -106,7 +106,7 @@ impl Search {
         clock.reserve(run_time);
         // A failure mode needs the results of all its runs.
         let folder = self.folder.as_deref().filter(|_| self.bug.is_none());
-        let mut progress = Progress::new(folder, &self.identity(&config), &first, "cases", begun);
+        let mut progress = Progress::new(folder, &self.identity(&config), &first);
         let mut auto = Auto {
             search: self,
             examiner: &Examiner::new(self, strict),
@@ -182,18 +182,19 @@ impl Auto<'_> {
         let observe = &mut |number: u64, trial: Trial| {
             self.count(&cases[number as usize], trial);
             self.done.spent = spent + begun.elapsed();
-            progress.save((&self.done, &self.findings.list, &self.test_failures), false);
+            progress.update(self.saved());
             self.show_next_case();
             if self.is_decided() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let case = &|number: u64| (number, cases[number as usize].config.clone());
         let digest = &|number: u64, _: &SimConfig, run| examiner.examine(number, &cases[number as usize], run);
         runner.explore(Round { numbers, case, digest, observe }, limits);
-        if cases[self.done.tried..].iter().any(|case| case.part.is_directed()) {
-            progress.save((&self.done, &self.findings.list, &self.test_failures), true);
-        } else {
-            progress.clear();
-        }
+        progress.end(cases[self.done.tried..].iter().any(|case| case.part.is_directed()).then(|| self.saved()));
+    }
+
+    /// Returns the state that a later search needs to continue this one.
+    const fn saved(&self) -> (&Done, &Vec<Finding>, &Vec<CausedFailure>) {
+        (&self.done, &self.findings.list, &self.test_failures)
     }
 
     /// Returns whether the search has its result, because it needs only one finding.

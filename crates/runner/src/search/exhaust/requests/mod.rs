@@ -104,7 +104,7 @@ impl Places {
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
             let machine = it.fault.what.processes()[0];
             let words = it.words.replace("the sender", machine).replace("the receiver", machine);
-            Case::new(part, work, format!("{words} {}", place.words), config).with_traits(place.aim(&it.fault), words)
+            Case::new(part, work, format!("{words} {}", place.words), config).ranked_by(place.aim(&it.fault), words)
         };
         self.trials.iter().map(case).collect()
     }
@@ -125,7 +125,7 @@ impl Search {
 
         let runner = self.walking_runner(runner);
         let max_faults = self.bounds.faults.unwrap_or(1);
-        let mut walk = Walk::new((self, &runner), (&config, first), "faults", begun);
+        let mut walk = Walk::new((self, &runner), (&config, first), "faults");
         let mut end = End::Passed;
         for faults in 1..=max_faults {
             let follow = |run: &RunOutcome| {

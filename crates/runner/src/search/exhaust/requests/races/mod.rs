@@ -107,7 +107,7 @@ impl Search {
             let pair = describe_pair(&race.script);
             // Each write that may overwrite is another way to lose an update.
             let likeness = format!("{pair} {:?}", (race.chance == Chance::Overwrite).then(|| race.script.hold()));
-            Case::new(Part::Races, work, format!("{pair} overlap"), config).with_traits(aim, likeness)
+            Case::new(Part::Races, work, format!("{pair} overlap"), config).ranked_by(aim, likeness)
         };
         let mut races = self.survey_races(&first, &gaps);
         races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric(), race.chance));
@@ -124,7 +124,7 @@ impl Search {
 
         let config_of = |(race, _): Trial| races[race].config(&config, ready_at);
         let runner = self.walking_runner(runner);
-        let mut walk = Walk::new((self, &runner), (&config, first), "races", begun);
+        let mut walk = Walk::new((self, &runner), (&config, first), "races");
         let depth = Depth { faults: 1, can_resume: self.symptoms.is_none() };
         let (end, _) = walk.run(depth, &vec![1; races.len()], &config_of, &|_| ());
         let note = self.describe_races(&walk, &races, end);
