@@ -85,3 +85,10 @@ fn auto_only_lists_a_command_that_can_never_run_twice() {
     assert!(installer.code == 0 && installer.report.contains("migrate can run only once"), "{}", installer.report);
     auto("migration.toml", file("CREATE TABLE users (); MARK")).assert_finding("migrate cannot start again", "users");
 }
+
+#[test]
+fn start_races_first_at_its_first_write() {
+    let text = changed(&file("CREATE TABLE users (); MARK; SELECT 1"), "INSERT INTO starts VALUES (1); ", "");
+    search("first-write.toml", &changed(&text, "'requests'", "'races'"))
+        .assert_finding("WRONG_EFFECT", "on request \"CREATE TABLE users\"");
+}

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::super::shape::{WORDS, main_message, outline};
+use super::super::shape::{WORDS, main_message, may_write, outline};
 use super::footprint::{Footprint, has_synced, touches_data};
 use super::http;
 use super::units::{self, Origin, Unit};
@@ -205,6 +205,11 @@ impl<'a> Workload<'a> {
         holds.reverse();
         // A race without a wait for a lock is easier to understand.
         holds.order_by(|(call, _)| self.exchange(*call).operations().any(|it| it.verb == Verb::Commit));
+        if held.origin == Origin::Start {
+            // Until its first write, a start has only seen that the work is still to be done.
+            let first_write = calls().find(|call| *call != held.start && may_write(self.exchange(*call)));
+            holds.order_by(|(call, _)| (Some(*call) != first_write, !may_write(self.exchange(*call))));
+        }
         // A handler can change its own memory after its last call.
         let last =
             calls().next_back().filter(|it| held.origin == Origin::Request && self.exchange(*it).reply.is_some());
