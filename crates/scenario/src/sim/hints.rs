@@ -91,7 +91,7 @@ impl Sim {
             start_cost: self.snapshots.start_cost,
             fingerprint: all.file_use.fingerprint,
             output_lines: all.counters.output_lines,
-            requests: reported.and_then(|_| all.requests.clone()),
+            requests: all.requests.clone(),
             launched: all.processes.launched.iter().map(|process| process.0).collect(),
             test: all.test.outcome.clone(),
             harness: all.harness.clone(),

@@ -159,6 +159,14 @@ fn each_loss_in_a_run_is_a_finding() {
 }
 
 #[test]
+fn loss_that_a_client_verifies_is_one_finding() {
+    let verify = "verify = { http = 'http://web:8000/{session}/{n}', expect = 'second' }\n";
+    let ran = search(&(notes("unsynced") + verify), &[FAIL_FAST]);
+    ran.assert_finding("acknowledged requests can be read back", "power-");
+    assert_eq!(findings(&ran)["list"].as_array().unwrap().len(), 1, "{}", ran.report);
+}
+
+#[test]
 fn violation_of_a_declared_check_hides_no_other_loss() {
     let verified = "[[workload]]\nname = 'other'\nevery = '1s'\n\
                     setup = [{ http = 'http://web:8000/login/', expect = '(?<session>.+)' }]\n\
