@@ -42,8 +42,6 @@ impl Staging {
 pub struct Record {
     /// The turn of each request of a client, by its index.
     pub turns: BTreeMap<usize, Turn>,
-    /// The process and the time of each sync, in a run without a script.
-    pub syncs: Vec<(u32, Time)>,
     /// The servers whose data can be read.
     pub readable: VecSet<u32>,
     /// The properties of the test.

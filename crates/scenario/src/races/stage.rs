@@ -53,10 +53,7 @@ impl Stage {
                 is_sending: Cell::new(false),
             }
         });
-        with(|world| {
-            world.net.tcp.common.tap.get_or_insert_default().cue_of_races = Some(stage.cue);
-            world.disks.syncs = Some(vec![]);
-        });
+        with(|world| world.net.tcp.common.tap.get_or_insert_default().cue_of_races = Some(stage.cue));
         stage.with_log(|log| log.kept = entrances);
         stage
     }

@@ -35,6 +35,8 @@ use tumult_runtime::runtime::suspensions::Suspension;
 pub struct Listing {
     /// All requests, in their order.
     pub exchanges: Vec<Exchange>,
+    /// The process and the time of each sync.
+    pub syncs: Vec<(u32, Time)>,
     /// The positions of the writes of the start-up.
     pub startup: Range<u64>,
     /// The servers whose start a search can interrupt, each with the time at which it was ready.

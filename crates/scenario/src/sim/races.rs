@@ -43,9 +43,8 @@ impl Sim {
     /// Returns the record of a run that has ended.
     pub(super) fn take_race_record(&self) -> Record {
         let record = self.hooks.stage.get().map_or_default(|stage| stage.record.take());
-        let syncs = self.run.world.borrow_mut().disks.syncs.take().filter(|_| record.course.is_none());
         let readable = self.extras.readers.servers().collect();
-        Record { syncs: syncs.unwrap_or_default(), readable, test: self.test_properties, ..record }
+        Record { readable, test: self.test_properties, ..record }
     }
 
     /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.

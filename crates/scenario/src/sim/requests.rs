@@ -56,7 +56,9 @@ impl Sim {
             || self.faults.declared.iter().chain(triggers.plan.iter().flatten()).any(waits_for_request)
             || triggers.faults.iter().any(Fault::waits_for_request)
         {
-            self.run.world.borrow_mut().net.tcp.common.tap.get_or_insert_default();
+            let mut world = self.run.world.borrow_mut();
+            world.net.tcp.common.tap.get_or_insert_default();
+            world.disks.syncs.get_or_insert_default();
         }
     }
 
@@ -111,8 +113,10 @@ impl Sim {
         let wall_ns = world.processes.iter().next().map_or(0, |(_, first)| first.clock.wall_at(world.now()));
         let date = (wall_ns - world.now().as_nanos().cast_signed()) / 1_000_000_000;
         drop(world);
+        let syncs = self.run.world.borrow_mut().disks.syncs.take().unwrap_or_default();
         Listing {
             exchanges,
+            syncs,
             date,
             startup: 0..self.startup.interruptions.writes,
             starts: self.searchable_starts(),

@@ -46,15 +46,31 @@ fn each_write_of_concurrent_flows_races_with_its_copy() {
     assert_eq!(copies, [2, 3], "{}", findings(&ran));
 }
 
+/// Returns the number of request faults in the first pass of a worker that keeps sending a `statement`.
+fn faults_of_worker(statement: &str) -> u64 {
+    let text = format!(
+        r#"title = 'notes'
+        phases = {{ warmup = '0s', baseline = '2s', during = '3s' }}
+        servers = [{{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE jobs (n int, done bool); {FUNCTION}' }}]
+        workload = [{{ name = 'user', every = '1s', request.sql = 'INSERT INTO jobs VALUES ({{n}}, false)' }}]
+        [[machines]]
+        name = 'worker'
+        restart = 'always'
+        command = ['sh', '-c', 'while sleep 0.3; do psql -h db -U postgres -c "{statement}"; done']"#
+    );
+    first_pass(&search(&text, &BRIEFLY), "requests", "the work of worker")
+}
+
+const FUNCTION: &str = "CREATE TABLE beats (n int); CREATE FUNCTION beat() RETURNS void AS $$ INSERT INTO beats VALUES (1) $$ LANGUAGE sql";
+
 #[test]
 fn poll_that_takes_a_job_counts_beside_one_that_finds_none() {
-    let text = "title = 'notes'\nphases = { warmup = '0s', baseline = '2s', during = '3s' }\n\
-        servers = [{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE jobs (n int, done bool)' }]\n\
-        workload = [{ name = 'user', every = '1s', request.sql = 'INSERT INTO jobs VALUES ({n}, false)' }]\n\
-        [[machines]]\nname = 'worker'\nrestart = 'always'\n\
-        command = ['sh', '-c', 'while sleep 0.3; do psql -h db -U postgres -c \"UPDATE jobs SET done = true WHERE NOT done\"; done']";
-    let ran = search(text, &BRIEFLY);
-    assert_eq!(first_pass(&ran, "requests", "the work of worker"), 2 * 3, "{}", findings(&ran));
+    assert_eq!(faults_of_worker("UPDATE jobs SET done = true WHERE NOT done"), 2 * 3);
+}
+
+#[test]
+fn query_counts_as_a_write_if_its_server_syncs() {
+    assert_eq!(["SELECT beat()", "SELECT now()"].map(faults_of_worker), [3, 0]);
 }
 
 #[test]

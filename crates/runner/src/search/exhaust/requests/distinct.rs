@@ -69,7 +69,7 @@ impl<'a> Requests<'a> {
                 (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, &ended[index], period.start))?;
             // A request that reaches beyond the period lacks one of its two moments.
             let is_first = known.insert((shape.clone(), is_sent, is_answered));
-            let write = completed_write(exchange, exchanges, &ended[index]);
+            let write = completed_write(exchange, &run.listing, &ended[index]);
             Some(Request { index, exchange, shape, is_sent, is_answered, is_first, write })
         };
         Self { run, all: exchanges.iter().enumerate().filter_map(request).collect(), is_of_startup: false, period }

@@ -171,7 +171,7 @@ fn faults(
     }
     if can_stop(exchange.receiver) {
         all.push(("the receiver is killed after", after, What::Kill(receiver()), Some(DOWNTIME)));
-        if may_write(exchange) {
+        if may_write(exchange) || request.write.is_some() {
             all.push(("the receiver loses power after", after, What::PowerLoss(receiver()), Some(DOWNTIME)));
         }
     }

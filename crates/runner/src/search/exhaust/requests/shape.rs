@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::secrets::masked;
 use tumult_base::message::{Meaning, Message, Operation, Session, Verb};
 use tumult_base::{VecSet, fixed_words, is_value, words};
-use tumult_scenario::requests::Exchange;
+use tumult_scenario::requests::{Exchange, Listing};
 
 /// Number of words that tell messages apart, and statements or scripts.
 pub(super) const WORDS: usize = 8;
@@ -106,17 +106,28 @@ pub(super) fn may_write(exchange: &Exchange) -> bool {
     exchange.operations().any(writes) || exchange.operations().next().is_none() && !only_prepares(exchange)
 }
 
-/// Describes the write that one of `all` requests completes, which ends the transactions of the operations `ended`: by its
-/// tables, keys or paths without their values, and by its result. A poll that finds nothing must not stand for one that takes a job.
-pub(super) fn completed_write(exchange: &Exchange, all: &[Exchange], ended: &[&Operation]) -> Option<VecSet<String>> {
+/// Returns whether the server has synced its disk during a call, as it does for a commit.
+pub(super) fn has_synced(call: &Exchange, Listing { syncs, .. }: &Listing) -> bool {
+    let end = call.reply.as_ref().map_or(call.sent, |reply| reply.ended);
+    let later = syncs[syncs.partition_point(|(_, at)| *at < call.sent)..].iter();
+    later.take_while(|(_, at)| *at < end).any(|(server, _)| *server == call.receiver)
+}
+
+/// Describes the write that a request completes, which ends the transactions of the operations `ended`: by its tables, keys
+/// or paths without their values, and by its result. A poll that finds nothing must not stand for one that takes a job.
+pub(super) fn completed_write(exchange: &Exchange, listing: &Listing, ended: &[&Operation]) -> Option<VecSet<String>> {
     let session = exchange.reply_parts().iter().rev().find_map(|message| message.session);
     let targets = exchange.operations().chain(ended.iter().copied()).flat_map(|operation| &operation.targets);
     let mut data: VecSet<String> = targets.map(|target| fixed_words(target).collect()).collect();
+    let last = exchange.earlier(&listing.exchanges).next().filter(|_| commits(exchange)).unwrap_or(exchange);
+    // A stored function writes without naming its tables.
+    if data.is_empty() && !exchange.is_http && has_synced(exchange, listing) {
+        data.extend(last.operations().map(|operation| operation.kind.clone()));
+    }
     let names_its_targets = |operation: &Operation| matches!(operation.verb, Verb::Commit | Verb::Idempotent);
-    let only_read = data.is_empty() && exchange.operations().any(names_its_targets);
-    let last = exchange.earlier(all).next().filter(|_| commits(exchange)).unwrap_or(exchange);
+    let writes = !data.is_empty() || may_write(exchange) && !exchange.operations().any(names_its_targets);
     data.insert(format!("{} {:?}", result(last), blanks(last)));
-    (may_write(exchange) && !only_read && session.is_none_or(|session| session == Session::Idle)).then_some(data)
+    (writes && session.is_none_or(|session| session == Session::Idle)).then_some(data)
 }
 
 pub(super) fn ends_session(exchange: &Exchange) -> bool {

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::super::shape::{ends_session, only_prepares};
-use super::units::end_of;
+use super::super::shape::{ends_session, has_synced, only_prepares};
 use tumult_base::fixed_words;
 use tumult_base::message::{Operation, Verb};
 use tumult_scenario::requests::{Exchange, Listing};
@@ -114,13 +113,6 @@ pub(super) fn touches_data(call: &Exchange) -> bool {
     };
     let only_controls = call.operations().next().is_some() && call.operations().all(is_idle);
     !(only_controls || only_prepares(call) || ends_session(call))
-}
-
-/// Returns whether the server has synced its disk during a call, as it does for a commit.
-pub(super) fn has_synced(call: &Exchange, listing: &Listing) -> bool {
-    let syncs = &listing.races.syncs;
-    let later = syncs[syncs.partition_point(|(_, at)| *at < call.sent)..].iter();
-    later.take_while(|(_, at)| *at < end_of(call)).any(|(server, _)| *server == call.receiver)
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::super::shape::{WORDS, main_message, may_write, outline};
-use super::footprint::{Footprint, has_synced, touches_data};
+use super::super::shape::{WORDS, has_synced, main_message, may_write, outline};
+use super::footprint::{Footprint, touches_data};
 use super::http;
 use super::units::{self, Origin, Unit};
 use tumult_base::message::Verb;
