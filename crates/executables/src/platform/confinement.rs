@@ -18,17 +18,20 @@ use crate::tracee::{CALL_AND_TRAP, Tracee};
 pub(crate) const SIGNAL_RETURN: usize = OWN_PAGES + 16;
 /// The instructions `mov rax, 15` and `syscall`. Unwinders recognise a signal frame by exactly these bytes.
 const SIGNAL_RETURN_CODE: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
-/// The address of the code that maps a file with one stop instead of three. It begins a block of `MAP_FILE_LEN` bytes.
+/// The address of the code that maps parts of a file with a single stop. It begins a block of `MAP_FILE_LEN` bytes.
 pub(crate) const MAP_FILE: usize = OWN_PAGES + MAP_FILE_LEN;
 const MAP_FILE_LEN: usize = 64;
-/// It takes the arguments of `mmap` with the mode of `open` for the descriptor, and the path in `rax`.
-const MAP_FILE_CODE: [&[u8]; 8] = [
-    &[0x48, 0x89, 0xfb, 0x48, 0x89, 0xf5],              // mov rbx, rdi; mov rbp, rsi
-    &[0x48, 0x89, 0xc7, 0x4c, 0x89, 0xc6],              // mov rdi, rax; mov rsi, r8
+/// It takes the path and the mode for `open`, and the address and the length of a table. Each row has the arguments of `mmap`
+/// without the descriptor. It returns the first error, or the result of the last row.
+const MAP_FILE_CODE: [&[u8]; 10] = [
+    &[0x48, 0x89, 0xd4, 0x4c, 0x89, 0xd5],              // mov rsp, rdx; mov rbp, r10
     &[0xb8, libc::SYS_open as u8, 0, 0, 0, 0x0f, 0x05], // mov eax, open; syscall
     &[0x85, 0xc0, 0x79, 0x01, 0xcc],                    // test eax, eax; jns over the next; int3
-    &[0x49, 0x89, 0xc0, 0x48, 0x89, 0xdf, 0x48, 0x89, 0xee], // mov r8, rax; mov rdi, rbx; mov rsi, rbp
-    &[0xb8, libc::SYS_mmap as u8, 0, 0, 0, 0x0f, 0x05, 0x48, 0x93], // mov eax, mmap; syscall; xchg rax, rbx
+    &[0x49, 0x89, 0xc0],                                // mov r8, rax
+    &[0x5f, 0x5e, 0x5a, 0x41, 0x5a, 0x41, 0x59],        // row: pop rdi; pop rsi; pop rdx; pop r10; pop r9
+    &[0xb8, libc::SYS_mmap as u8, 0, 0, 0, 0x0f, 0x05], // mov eax, mmap; syscall
+    &[0x48, 0x85, 0xc0, 0x78, 0x04, 0xff, 0xcd, 0x75, 0xe9], // test rax, rax; js end; dec ebp; jnz row
+    &[0x48, 0x93],                                      // end: xchg rax, rbx
     &[0x4c, 0x89, 0xc7, 0xb8, libc::SYS_close as u8, 0, 0, 0], // mov rdi, r8; mov eax, close
     &[0x0f, 0x05, 0x48, 0x93, 0xcc],                    // syscall; xchg rax, rbx; int3
 ];

@@ -1,10 +1,10 @@
 //! Does the work of `execve` in an empty address space: maps the executable and its dynamic linker, and builds the stack.
 
-use std::fs::File;
+use std::ffi::c_int;
 use std::io;
 use std::os::fd::AsRawFd as _;
 
-use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
+use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_EXEC, PROT_READ, PROT_WRITE};
 use tumult_interpose::elf::Segment;
 use tumult_linux::remote::{Pages, Proxy, Remote as _};
 
@@ -15,7 +15,7 @@ use crate::image::Launch;
 use crate::instrumentation;
 use crate::process::Process;
 use crate::program::Program;
-use crate::space::{PAGE, STACK_END};
+use crate::space::{PAGE, Part, STACK_END};
 use crate::tracee::Context;
 
 /// The size of the main thread's stack, which is also its resource limit.
@@ -91,37 +91,55 @@ fn pointers(start: usize, strings: &[u8]) -> Vec<u64> {
 
 /// Maps all segments of a file, and returns the number that was added to their addresses.
 fn map_file(process: &Process, elf: &Elf) -> io::Result<usize> {
-    let mut base = 0;
+    let (image, mut parts, mut base) = (process.image(), vec![], 0);
     if elf.is_position_independent {
         let alignment =
             elf.segments.iter().map(|it| it.alignment).filter(|it| it.is_power_of_two()).fold(PAGE, usize::max);
-        let room = Pages { address: 0, len: elf.len_in_memory() + alignment - PAGE };
-        base = process.map(room, libc::PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, None)?.next_multiple_of(alignment);
+        let len = elf.len_in_memory() + alignment - PAGE;
+        let address = image.space.borrow().place(Pages { address: 0, len }, 0)?;
+        parts.push(anonymous(Pages { address, len }, libc::PROT_NONE));
+        base = address.next_multiple_of(alignment);
     }
-    for segment in &elf.segments {
-        map_segment(process, elf.file(), segment, base + segment.address)?;
+    // A segment that shares a page with an earlier one replaces that page, and so must wait until the earlier one is complete.
+    let are_apart = |one: &Segment, next: &Segment| one.end().next_multiple_of(PAGE) <= next.address;
+    for segments in elf.segments.chunk_by(are_apart) {
+        parts.extend(segments.iter().flat_map(|segment| parts_of(segment, base)));
+        image.space.borrow_mut().map_parts(&image.tracee, elf.file().as_raw_fd(), &std::mem::take(&mut parts))?;
+        segments.iter().try_for_each(|segment| complete_segment(process, elf, segment, base))?;
     }
     Ok(base)
 }
 
-fn map_segment(process: &Process, file: &File, segment: &Segment, address: usize) -> io::Result<()> {
-    let (mut next, file_end, end) = (address - address % PAGE, address + segment.file_len, address + segment.len);
-    if segment.file_len > 0 {
-        let from = (file.as_raw_fd(), (segment.offset - address % PAGE) as u64);
-        process.map(
-            Pages { address: next, len: file_end - next },
-            segment.protection,
-            MAP_PRIVATE | MAP_FIXED,
-            Some(from),
-        )?;
-        next = file_end.next_multiple_of(PAGE);
-        if end > file_end && segment.protection & PROT_WRITE != 0 {
-            process.image().tracee.write(file_end, &[0; PAGE][..next - file_end])?;
-        }
+const fn anonymous(pages: Pages, protection: c_int) -> Part {
+    Part { pages, protection, flags: MAP_PRIVATE | MAP_ANONYMOUS, offset: 0 }
+}
+
+/// Returns the mapping of the bytes that a segment has in the file, if there are any.
+fn part_in_file(segment: &Segment, base: usize) -> Option<Part> {
+    let (address, lead) = (base + segment.address, segment.address % PAGE);
+    let (pages, offset) =
+        (Pages { address: address - lead, len: lead + segment.file_len }, (segment.offset - lead) as u64);
+    (segment.file_len > 0).then_some(Part { pages, protection: segment.protection, flags: MAP_PRIVATE, offset })
+}
+
+/// Returns the mappings of a segment: its bytes in the file, and the pages of zeros after them.
+fn parts_of(segment: &Segment, base: usize) -> impl Iterator<Item = Part> {
+    let (address, in_file) = (base + segment.address, part_in_file(segment, base));
+    let next =
+        if in_file.is_some() { (address + segment.file_len).next_multiple_of(PAGE) } else { address - address % PAGE };
+    let zeros = Pages { address: next, len: (address + segment.len).saturating_sub(next) };
+    in_file.into_iter().chain((zeros.len > 0).then(|| anonymous(zeros, segment.protection)))
+}
+
+/// Prepares the code of a mapped segment, and clears the rest of its last page from the file.
+fn complete_segment(process: &Process, elf: &Elf, segment: &Segment, base: usize) -> io::Result<()> {
+    let Some(Part { pages, protection, offset, .. }) = part_in_file(segment, base) else { return Ok(()) };
+    if protection & PROT_EXEC != 0 {
+        process.prepare_code(pages, elf.file().as_raw_fd(), offset as usize, Some(elf))?;
     }
-    if end > next {
-        let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED;
-        process.map(Pages { address: next, len: end - next }, segment.protection, flags, None)?;
+    if segment.len > segment.file_len && protection & PROT_WRITE != 0 {
+        let end = pages.address + pages.len;
+        process.image().tracee.write(end, &[0; PAGE][..end.next_multiple_of(PAGE) - end])?;
     }
     Ok(())
 }

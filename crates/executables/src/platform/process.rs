@@ -51,19 +51,20 @@ impl Process {
         Ok(())
     }
 
-    /// Handles a new mapping of code from a file of the simulator.
-    fn prepare_code(&self, pages: Pages, fd: RawFd, offset: usize) -> io::Result<()> {
+    /// Handles a new mapping of code from a file of the simulator, whose headers may be `known`.
+    pub(crate) fn prepare_code(&self, pages: Pages, fd: RawFd, offset: usize, known: Option<&Elf>) -> io::Result<()> {
         let (image, link) = (self.image(), format!("/proc/self/fd/{fd}"));
         let path = std::fs::read_link(&link)?;
         // The files of the simulated disk are copied to such files.
         let real =
             path.to_str().filter(|path| !path.starts_with("/memfd:")).inspect(|path| inspection::note_file(path));
-        let Ok(elf) = File::open(link).and_then(Elf::read) else { return Ok(()) };
-        remote::mount(&libraries::needed_by(real.map(Path::new), &elf, &image.launch.borrow().environment));
+        let read = if known.is_some() { None } else { File::open(link).and_then(Elf::read).ok() };
+        let Some(elf) = known.or(read.as_ref()) else { return Ok(()) };
+        remote::mount(&libraries::needed_by(real.map(Path::new), elf, &image.launch.borrow().environment));
         if elf.name.as_deref() == Some(DOTNET) {
             remote::let_clock_tick(DOTNET_TICK_US);
         }
-        if image.has_fixed_cpuid.get() { Ok(()) } else { entropy::trap(&image.tracee, &elf, pages, offset) }
+        if image.has_fixed_cpuid.get() { Ok(()) } else { entropy::trap(&image.tracee, elf, pages, offset) }
     }
 
     /// Writes the result of a call, unless its address is null.
@@ -87,7 +88,7 @@ unsafe impl Remote for Process {
         if let Some((fd, offset)) =
             file.filter(|_| protection & libc::PROT_EXEC != 0 && flags & libc::MAP_TYPE == libc::MAP_PRIVATE)
         {
-            self.prepare_code(Pages { address, ..pages }, fd, offset as usize)?;
+            self.prepare_code(Pages { address, ..pages }, fd, offset as usize, None)?;
         }
         Ok(address)
     }

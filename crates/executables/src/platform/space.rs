@@ -38,6 +38,22 @@ const ADDRESS_START: usize = 1 << 16;
 /// The flags of `mmap` that reach the kernel. The effect of the others would depend on the real machine.
 const REAL_FLAGS: c_int = libc::MAP_TYPE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
 
+/// One of the mappings that load a file. It may be anonymous.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Part {
+    pub(crate) pages: Pages,
+    pub(crate) protection: c_int,
+    pub(crate) flags: c_int,
+    pub(crate) offset: u64,
+}
+
+impl Part {
+    /// Returns the first four arguments of the real `mmap`.
+    const fn arguments(&self) -> [usize; 4] {
+        [self.pages.address, self.pages.len, self.protection as usize, (self.flags & REAL_FLAGS | MAP_FIXED) as usize]
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Space {
     mapped: Ranges,
@@ -74,8 +90,18 @@ impl Space {
         map_at(tracee, pages, protection, flags, file).inspect(|_| self.mapped.insert(extent(pages)))
     }
 
+    /// Makes several mappings at their exact addresses with a single stop. After an error, some of them may exist.
+    pub(crate) fn map_parts(&mut self, tracee: &Tracee, fd: RawFd, parts: &[Part]) -> io::Result<()> {
+        self.code.take();
+        for part in parts {
+            self.place(part.pages, MAP_FIXED)?;
+            self.mapped.insert(extent(part.pages));
+        }
+        map_parts_at(tracee, fd, parts)
+    }
+
     /// Returns the address for a new mapping.
-    fn place(&self, pages: Pages, flags: c_int) -> io::Result<usize> {
+    pub(crate) fn place(&self, pages: Pages, flags: c_int) -> io::Result<usize> {
         let wanted = extent(pages);
         let is_possible = wanted.start >= ADDRESS_START && wanted.end <= ADDRESS_END;
         let is_free = is_possible && !self.mapped.overlaps(&wanted);
@@ -153,20 +179,35 @@ pub(crate) fn map_at(
     flags: c_int,
     file: Option<(RawFd, u64)>,
 ) -> io::Result<usize> {
-    let mut arguments =
-        [pages.address, pages.len, protection as usize, (flags & REAL_FLAGS | MAP_FIXED) as usize, 0, 0];
-    let Some((fd, offset)) = file else { return tracee.call(libc::SYS_mmap, &arguments) };
+    let part = Part { pages, protection, flags, offset: file.map_or(0, |(_, offset)| offset) };
+    let Some((fd, _)) = file else {
+        return tracee.call(libc::SYS_mmap, &part.arguments());
+    };
+    map_parts_at(tracee, fd, &[part]).map(|()| pages.address)
+}
+
+/// Makes real mappings of a descriptor of the simulator, in this order.
+fn map_parts_at(tracee: &Tracee, fd: RawFd, parts: &[Part]) -> io::Result<()> {
+    const PATH_LEN: usize = 64;
+    const ROWS_MAX: usize = (PAGE - PATH_LEN) / size_of::<[usize; 5]>();
     // SAFETY: the call accesses no memory.
     let status = unsafe { libc::fcntl(fd, libc::F_GETFL) };
     // The process opens the file with the same mode, so that `mprotect` cannot make a shared mapping of a real file writable.
     let mode = if status & libc::O_ACCMODE == libc::O_RDWR { libc::O_RDWR } else { libc::O_RDONLY };
-    (arguments[4], arguments[5]) = (mode as usize, offset as usize);
-    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real path")]
-    tracee.write(SCRATCH, format!("/proc/{}/fd/{fd}\0", std::process::id()).as_bytes())?;
-    let mapped = tracee.call_at(MAP_FILE, SCRATCH as u64, &arguments);
-    // The program can read this page, and must not find real numbers there.
-    tracee.write(SCRATCH, &[0; 64])?;
-    mapped
+    parts.chunks(ROWS_MAX).try_for_each(|rows| {
+        #[expect(clippy::disallowed_methods, reason = "the real ID, for a real path")]
+        let mut bytes = format!("/proc/{}/fd/{fd}", std::process::id()).into_bytes();
+        bytes.resize(PATH_LEN, 0);
+        let words = rows.iter().flat_map(|part| part.arguments().into_iter().chain([part.offset as usize]));
+        bytes.extend(words.flat_map(usize::to_ne_bytes));
+        tracee.write(SCRATCH, &bytes)?;
+        let mapped =
+            tracee.call_at(MAP_FILE, libc::SYS_mmap as u64, &[SCRATCH, mode as usize, SCRATCH + PATH_LEN, rows.len()]);
+        // The program can read this page, and must not find real numbers there.
+        bytes.fill(0);
+        tracee.write(SCRATCH, &bytes)?;
+        mapped.map(drop)
+    })
 }
 
 /// Returns the length of a range. Fails with EINVAL if it reaches beyond the addresses of the program.
