@@ -10,19 +10,32 @@ pub(crate) fn hashes(ran: &Ran) -> Vec<&str> {
 fn seeds_have_the_same_traces_with_and_without_the_snapshot() {
     let user = User::new("same traces");
     let script = "sh -c 'date; ls . | head -3; od -N8 /dev/urandom'";
-    for command in [
-        "test --lib --exact sound::sleeps --seeds 12 -j1 --nocapture",
-        &format!("exec --seeds 12 -j1 --vary all -- {script}"),
+    for (command, continued) in [
+        ("test --lib --exact sound::sleeps --seeds 12 -j1 --nocapture", 10),
+        (&format!("exec --seeds 12 -j1 --vary all -- {script}"), 11),
     ] {
         let run =
             |budget: &str| user.run(&format!("TUMULT_TRACE=hash TUMULT_SNAPSHOTS={budget} cargo tumult {command}"));
         let (shared, from_zero, refused) = (run("1GiB"), run("off"), run("1KiB"));
-        shared.has(0, &["11 of 12 runs continued from a snapshot"]);
+        shared.has(0, &[&format!("{continued} of 12 runs continued from a snapshot")]);
         refused.has(0, &["runs started from scratch, which takes longer: a snapshot needs"]);
         assert!(!from_zero.text.contains("snapshot"), "{}", from_zero.text);
         assert!(hashes(&shared).len() >= 12);
         assert_eq!((hashes(&shared), hashes(&refused)), (hashes(&from_zero), hashes(&from_zero)));
     }
+}
+
+#[test]
+fn run_whose_output_is_shown_is_that_of_the_first_seed() {
+    let user = User::new("shown run");
+    let run = |options: &str| {
+        let command = "test --lib --exact sound::sleeps --seeds 4 -j1 --no-vary slow-threads";
+        user.run(&format!("TUMULT_TRACE=hash cargo tumult {command} {options}"))
+    };
+    // That run takes no snapshot, so the second seed does.
+    let (shown, hidden) = (run("--nocapture"), run("--verbose"));
+    shown.has(0, &["2 of 4 runs continued from a snapshot"]);
+    assert_eq!(hashes(&shown), hashes(&hidden));
 }
 
 #[test]

@@ -129,11 +129,9 @@ impl<'a> Census<'a> {
             search.debug(&runner, folder);
         }
         let ticker = search.start_ticker();
-        if settings.shows_output && !session.is_single() && search.cases.len() > 0 {
-            let (_, seed) = search.cases.get(0);
-            echo::print_output(&runner, varied(&runner, seed, &without_stalls((settings.vary)(seed))));
-        }
         let begun = Instant::now();
+        let is_shown = settings.shows_output && !session.is_single() && search.cases.len() > 0;
+        let mut first = if is_shown { show_first_seed(&runner, search.cases.get(0).1, settings) } else { None };
         let mut notes = vec![];
         let repeated = if session.is_single() {
             let (case, seed) = search.cases.get(0);
@@ -162,7 +160,7 @@ impl<'a> Census<'a> {
             repeated,
             ticker,
         };
-        while census.needs_more_seeds() && !(settings.is_final)(&census) && census.run_round(settings) {}
+        while census.needs_more_seeds() && !(settings.is_final)(&census) && census.run_round(settings, first.take()) {}
         if census.tally.finding() == Some(Finding::Slow) {
             census.try_without_stalls(settings);
         }
@@ -189,8 +187,9 @@ impl<'a> Census<'a> {
         asked.into_iter().find_map(|(is_asked, variable)| is_asked.then_some(variable))
     }
 
-    /// Runs as many seeds as have run so far. Returns `false` if no seed or no time is left.
-    fn run_round(&mut self, Settings { vary, excuses_timeouts, .. }: Settings<'_>) -> bool {
+    /// Runs as many seeds as have run so far. Returns `false` if no seed or no time is left. The first round has one seed, whose
+    /// run may be `known` already.
+    fn run_round(&mut self, Settings { vary, excuses_timeouts, .. }: Settings<'_>, known: Option<RunOutcome>) -> bool {
         let (first, cases, runner) = (self.runs(), &self.search.cases, &self.runner);
         let end = cases.len().min(first + first.clamp(1, ROUND_MAX));
         let case = |n| {
@@ -206,7 +205,14 @@ impl<'a> Census<'a> {
             state.ledger().add(std::mem::take(&mut outcome.ledger));
             ending_and_digest(config, outcome)
         };
-        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
+        let runs = match known {
+            Some(outcome) => {
+                let (number, config) = case(first);
+                vec![(number, keep(&config, outcome))]
+            }
+            None => runner.run_each(first..end, &case, &keep),
+        };
+        for (case, (mut ending, mut digest)) in runs {
             if has_stalls(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
                 let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
                 (ending, digest) = self.run_varied(with_stalls.seed, &without_stalls(variations(&with_stalls)));
@@ -423,6 +429,13 @@ impl<'a> Census<'a> {
     pub fn discard(self) {
         self.session.files.remove();
     }
+}
+
+/// Prints the output of a seed without its stalls. Returns the outcome if that is the run of the seed itself.
+fn show_first_seed(runner: &Runner<'_>, seed: Seed, settings: Settings<'_>) -> Option<RunOutcome> {
+    let all = (settings.vary)(seed);
+    let shown = without_stalls(all.clone());
+    echo::print_output(runner, varied(runner, seed, &shown)).filter(|_| shown == all)
 }
 
 /// Returns the variations of a run.
