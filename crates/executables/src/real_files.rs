@@ -30,8 +30,7 @@ pub fn recording<R>(run: impl FnOnce() -> R) -> (R, Inputs) {
 }
 
 /// Notes that an executable uses a real path.
-#[cfg(all(answers_libc, target_arch = "x86_64"))]
-pub(crate) fn note_use(path: &str) {
+pub fn note_use(path: &str) {
     tumult_interpose::outside(|| {
         if let Some(inputs) = &mut *recorded() {
             inputs.entry(path.to_owned()).or_insert_with(|| stamp_at(path));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tumult_executables::real_files::is_executable;
+use tumult_executables::real_files::{is_executable, note_use};
 use tumult_kernel::disk::{GENERATED_FILES, Imported, ImportedKind, RootSource, Source};
 
 use crate::Image;
@@ -126,6 +126,7 @@ fn joined(real: &Path, rest: &str) -> PathBuf {
 
 /// Describes a real file without the attributes that depend on the machine on which it was checked out.
 fn real_entry(path: &Path) -> Option<Imported> {
+    note_use(&path.to_string_lossy());
     let metadata = path.symlink_metadata().ok()?;
     let mode = if is_executable(&metadata) { 0o755 } else { 0o644 };
     match metadata.file_type() {

@@ -95,7 +95,7 @@ pub use allocator::Preempting;
 pub use allocator::is_in_use;
 pub use calls::check;
 pub use credentials::USERS;
-pub use files::{SYSTEM, copy_to_disk, set_root};
+pub use files::{SYSTEM, copy_to_disk, restore_container, save_container, set_root};
 pub use ordinary::{import_working_directory, make_ordinary};
 pub use races::{Access, before_access, prepare};
 pub use statics::{Main, adopt_code, allows_own_statics, code_descriptor, prepare_image};

@@ -67,6 +67,24 @@ pub fn set_root(
 ) {
 }
 
+/// Returns `None`, as no image can run.
+#[cfg(feature = "images")]
+pub const fn save_container(
+    _: &tumult_runtime::runtime::Run,
+    _: tumult_base::ProcessId,
+) -> Option<tumult_kernel::disk::Snapshot> {
+    None
+}
+
+/// Does nothing, as no image can run.
+#[cfg(feature = "images")]
+pub const fn restore_container(
+    _: &tumult_runtime::runtime::Run,
+    _: tumult_base::ProcessId,
+    _: &tumult_kernel::disk::Snapshot,
+) {
+}
+
 /// Does nothing, as there are no ordinary machines.
 pub const fn import_working_directory(_: &tumult_runtime::runtime::Run, _: tumult_base::ProcessId) {}
 

@@ -89,6 +89,14 @@ impl Disk {
         memory.at(last).origin.is_some()
     }
 
+    /// Returns whether a [snapshot](Self::snapshot) has all changes, if the restored disk is attached to the same `source`. It
+    /// lacks those that give a file of the source no new bytes: a removal, a new name and new attributes.
+    pub fn is_restorable_over(&mut self, source: &dyn Source) -> bool {
+        let memory = self.device().below();
+        let mut all = memory.entries().into_iter().chain([(String::new(), Memory::ROOT)]);
+        all.all(|(path, id)| memory.is_restorable_over(&path, id, source))
+    }
+
     /// Returns the path in the source of a file, if its bytes are not imported yet.
     pub fn missing_bytes(&mut self, file: Of<'_>) -> Option<&str> {
         let memory = self.device().below();
@@ -110,6 +118,32 @@ impl Disk {
 impl Memory {
     fn node_at(&self, path: &str) -> Option<NodeId> {
         self.find(path).ok().flatten()
+    }
+
+    fn is_restorable_over(&self, path: &str, id: NodeId, source: &dyn Source) -> bool {
+        let node = self.at(id);
+        let Some(origin) = &node.origin else {
+            // The names that are still to be imported would lead to the old bytes.
+            return self.awaited_links.values().all(|(linked, _)| *linked != id);
+        };
+        if !self.is_dir(id) {
+            let is_unchanged = |file: Imported| {
+                let (imported_time, links) = (file.modified_ns.map(|ns| (ns, ns, Time::ZERO)), file.hard_links);
+                (node.mode, node.owner, node.set_times) == (file.mode, file.owner, imported_time)
+                    && node.links == links.map_or(1, |links| links.count)
+            };
+            let is_in_place = origin.path == path || node.links > 1;
+            return is_in_place && node.extended.is_empty() && source.entry(path).is_some_and(is_unchanged);
+        }
+        // A removed name would return, and a new directory in the place of an imported one would get its files.
+        let hides_source = |name: &str| {
+            source.entry(&format!("{path}/{name}")).is_some_and(|imported| {
+                self.entry(id, name).is_none_or(|entry| {
+                    imported.kind == ImportedKind::Directory && self.is_dir(entry) && self.at(entry).origin.is_none()
+                })
+            })
+        };
+        origin.path.trim_end_matches('/') == path && !origin.known.iter().any(|name| hides_source(name))
     }
 
     fn set_origin(&mut self, id: NodeId, path: String) {
@@ -194,3 +228,7 @@ impl Memory {
         id
     }
 }
+
+#[cfg(test)]
+#[path = "tests/imports.rs"]
+mod tests;

@@ -73,7 +73,7 @@ pub(super) use mounts::{Mounts, omit_from_hash};
 pub(super) use position::seek_target;
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
-pub use root::set_root;
+pub use root::{restore_container, save_container, set_root};
 pub(super) use stat::FileStatus;
 pub(super) use system::{Node, OpenLink, ThreadName};
 pub(super) use watches::{Inotify, Watches};

@@ -10,7 +10,7 @@ use std::fs::File;
 use std::rc::Rc;
 
 use tumult_base::{ProcessId, Time, VecMap};
-use tumult_kernel::disk::{Attribute, Disk, Fd, Of, RootSource};
+use tumult_kernel::disk::{Attribute, Disk, Fd, Of, RootSource, Snapshot};
 use tumult_runtime::runtime::{self, Cause, Run};
 
 use super::location::parent_and_name;
@@ -33,14 +33,34 @@ pub(crate) struct ContainerFiles {
 
 /// Makes a process that has no files yet a container with the file system `source`. Its command is PID 1 unless it `has_init`.
 pub fn set_root(run: &Run, process: ProcessId, source: Rc<dyn RootSource>, has_init: bool) {
-    let mut world = run.world.borrow_mut();
-    let disk = world.disks.get_mut(process);
-    disk.attach("/");
-    disk.set_initial(Of::Path("/"), Attribute::Owner(Some((0, 0))));
+    attach_image(run.world.borrow_mut().disks.get_mut(process));
     Programs::of(run).roots.borrow_mut().insert(
         process,
         Rc::new(ContainerFiles { source, has_init, opened: RefCell::default(), declared: OnceCell::new() }),
     );
+}
+
+/// Returns the files with which a stopped container would start again, unless a snapshot would lack some of its changes.
+pub fn save_container(run: &Run, process: ProcessId) -> Option<Snapshot> {
+    let root = Rc::clone(Programs::of(run).roots.borrow().get(&process)?);
+    let mut world = run.world.borrow_mut();
+    let now = world.wall_clock_of(process);
+    let disk = world.disks.get_mut(process);
+    root.begin(disk, now);
+    disk.is_restorable_over(&*root.source).then(|| disk.snapshot())
+}
+
+/// Gives a container that has not started the files that [`save_container`] has returned.
+pub fn restore_container(run: &Run, process: ProcessId, saved: &Snapshot) {
+    let mut world = run.world.borrow_mut();
+    let disk = world.disks.get_mut(process);
+    disk.restore(saved, Time::ZERO);
+    attach_image(disk);
+}
+
+fn attach_image(disk: &mut Disk) {
+    disk.attach("/");
+    disk.set_initial(Of::Path("/"), Attribute::Owner(Some((0, 0))));
 }
 
 impl ContainerFiles {

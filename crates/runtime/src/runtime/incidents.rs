@@ -89,6 +89,15 @@ pub struct Incidents {
 }
 
 impl Incidents {
+    /// Returns whether no process has crashed, panicked or reported an error.
+    pub fn is_uneventful(&self) -> bool {
+        self.deaths.is_empty()
+            && self.panics.is_empty()
+            && self.script_errors.is_empty()
+            && self.exceptions.is_empty()
+            && self.tracebacks.is_empty()
+    }
+
     /// Notes that a machine begins to connect to a port of another one.
     pub fn add_connection(&mut self, route: (ProcessId, ProcessId, u16), is_listening: bool, now: Time) {
         if let Some(refusal) = self.refusals.get_mut(&route) {

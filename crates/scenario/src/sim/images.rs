@@ -1,5 +1,7 @@
 //! Methods of [`Sim`] for processes that run container images.
 
+mod first_start;
+
 use std::rc::Rc;
 use std::sync::Arc;
 

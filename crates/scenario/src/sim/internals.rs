@@ -62,6 +62,10 @@ pub trait SimInternals {
     #[cfg(feature = "executables")]
     fn limit_probes(&mut self, process: Process, limit: Duration);
 
+    /// Lets a process begin with the files that the image of its `command` has after one start, which takes at most `limit`.
+    #[cfg(feature = "images")]
+    fn reuse_first_start(&mut self, process: Process, command: &crate::process::Command, limit: Option<Duration>);
+
     /// Returns how long a process with conditions has taken to become ready, unless the startup has faults.
     fn time_to_ready(&self, process: Process) -> Option<Duration>;
 
@@ -209,6 +213,11 @@ impl SimInternals for Sim {
     #[cfg(feature = "executables")]
     fn limit_probes(&mut self, process: Process, limit: Duration) {
         Self::limit_probes(self, process, limit);
+    }
+
+    #[cfg(feature = "images")]
+    fn reuse_first_start(&mut self, process: Process, command: &crate::process::Command, limit: Option<Duration>) {
+        Self::reuse_first_start(self, process, command, limit);
     }
 
     fn time_to_ready(&self, process: Process) -> Option<Duration> {

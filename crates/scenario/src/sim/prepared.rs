@@ -37,14 +37,18 @@ impl Sim {
         }
     }
 
-    /// Runs the step with this number in a simulation of its own, and returns the disk that it leaves.
-    fn run_step(steps: &[Command], number: usize, disk: Option<&Snapshot>) -> Result<Snapshot, String> {
+    /// Returns the empty simulation of the step with this number.
+    pub(super) fn for_step(number: usize) -> Self {
         let defaults = SimConfig::default();
         // Dates that a step writes must not be in the future of later steps or of the run.
         let epoch_ns =
             defaults.epoch_ns - (nanos(STEP_LIMIT) * (HOURS_BEFORE - number.min(HOURS_BEFORE - 1)) as u64) as i64;
-        let mut sim =
-            Self::with_config(SimConfig { seed: Seed(number as u64), epoch_ns, time_limit: STEP_LIMIT, ..defaults });
+        Self::with_config(SimConfig { seed: Seed(number as u64), epoch_ns, time_limit: STEP_LIMIT, ..defaults })
+    }
+
+    /// Runs the step with this number in a simulation of its own, and returns the disk that it leaves.
+    fn run_step(steps: &[Command], number: usize, disk: Option<&Snapshot>) -> Result<Snapshot, String> {
+        let mut sim = Self::for_step(number);
         let step = steps[number].clone();
         // `declare` would wait for the lock of isolated runs, which the waiting run of the test holds.
         let process = sim.reserve("preparation", true, "");

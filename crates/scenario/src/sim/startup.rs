@@ -130,6 +130,14 @@ impl Sim {
         self.conditions_of(process).declared.attempt_limit = Some(limit);
     }
 
+    /// Returns the conditions of a process, if it has any, as a requirement whose time is at most `limit`.
+    #[cfg(feature = "images")]
+    pub(super) fn required_readiness(&self, process: Process, limit: Option<Duration>) -> Option<Readiness> {
+        let conditions = self.startup.conditions.get(&process).filter(|conditions| !conditions.declared.is_empty())?;
+        let limit = Some(conditions.limit().min(limit.unwrap_or(Duration::MAX)));
+        Some(Readiness { limit, is_optional: false, ..conditions.declared.clone() })
+    }
+
     /// Adopts the conditions of a process function.
     #[track_caller]
     pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<Readiness>) {

@@ -22,6 +22,11 @@ pub(super) fn login_of(machine: &Machine, image: Option<&Image>) -> Result<Optio
     login.map(Some).map_err(|why| Problem::at(format!("{}.server", machine.key), why))
 }
 
+/// Returns whether a machine runs the `PostgreSQL` or `MariaDB` of an image, whose entry point initialises it at the first start.
+pub(super) fn initialises_itself(machine: &Machine) -> bool {
+    machine.server.is_none() && !machine.one_off && machine.login.as_ref().is_some_and(|login| login.kind != Redis)
+}
+
 /// The words and the variables with which a machine starts the main program of its image.
 struct Started<'a> {
     machine: &'a Machine,

@@ -29,6 +29,9 @@ pub(super) fn complete(definition: &mut Definition, folder: &Path) -> Result<(),
         let image = image.map_err(|why| Problem::at(format!("{}.image", machine.key), why))?;
         image.iter().try_for_each(|image| check(machine, image))?;
         machine.login = databases::login_of(machine, image.as_deref())?;
+        let is_used = machine.reuse_first_start.is_none() || databases::initialises_itself(machine);
+        let reason = "only a PostgreSQL or MariaDB that is recognised in an image has this setting; remove it";
+        require(is_used, format!("{}.reuse_first_start", machine.key), reason)?;
         if machine.ready.is_none() && !machine.one_off {
             set_readiness(machine, image.as_deref());
         }

@@ -14,7 +14,7 @@ use super::definition::{Definition, Machine};
 use super::placeholders::Placeholders;
 use super::settings::Realism;
 use super::values::Words;
-use super::{compose, restart, surprises};
+use super::{compose, databases, restart, surprises};
 
 /// Declares the servers and the machines, and returns the former.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Option<Servers>> {
@@ -47,7 +47,8 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         // The machines of one entry start together, because the members of a cluster need each other to become ready.
         let earlier = sim.processes();
         for name in &machine.name.0 {
-            let process = sim.process(name, server(machine, name));
+            let server = server(machine, name);
+            let process = sim.process(name, server.clone());
             machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
             sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
             machine
@@ -66,6 +67,13 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             if let Some(limit) = machine.ready.as_ref().and_then(|ready| ready.attempt_limit) {
                 sim.limit_probes(process, limit.0);
             }
+            if reuses_first_start(definition, machine) {
+                sim.reuse_first_start(
+                    process,
+                    &server,
+                    machine.ready.as_ref().and_then(|ready| Some(ready.unhealthy_after?.0)),
+                );
+            }
             if machine.upgrade.as_ref() == Some(&machine.command) {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
                 sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
@@ -77,6 +85,13 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
     definition.focus.0.iter().for_each(|part| sim.focus(part));
     definition.spare.0.iter().for_each(|name| sim.spare(sim.process_named(name)));
     all
+}
+
+/// Returns whether the database of a machine is initialised in a preparation, where it is alone and has no crash points.
+fn reuses_first_start(definition: &Definition, machine: &Machine) -> bool {
+    let has_dependencies = machine.service.as_ref().is_some_and(compose::Service::has_dependencies);
+    let is_searched = definition.crash_states.is_some() && definition.crash_first_start != Some(false);
+    databases::initialises_itself(machine) && machine.reuse_first_start.unwrap_or(!has_dependencies && !is_searched)
 }
 
 /// Applies the keys that concern all processes, once these are declared.

@@ -4,6 +4,7 @@
 
 mod compose;
 mod deployments;
+mod first_start;
 mod images;
 mod pid_1;
 

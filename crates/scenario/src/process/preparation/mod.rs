@@ -10,7 +10,7 @@ use std::hash::{Hash as _, Hasher as _};
 use std::io;
 use std::path::Path;
 
-use super::{Command, FileSource, ProcessFunction as _};
+use super::{Command, FileSource, InitialFile, ProcessFunction as _};
 use cache::{Cached, Entry};
 use tumult_base::collections::StableHasher;
 use tumult_executables::{Executable, real_files};
@@ -32,7 +32,7 @@ pub(crate) struct Prepared {
 
 /// Returns the disk after `steps`, of which there is at least one. It uses the real file system.
 pub(crate) fn disk(steps: &[Command], run_step: RunStep<'_>) -> Result<Prepared, String> {
-    let mut key = format!("tumult {}, format {FORMAT}\n", env!("CARGO_PKG_VERSION"));
+    let mut key = new_key();
     let mut entries = vec![];
     for step in steps {
         describe(step, &mut key)?;
@@ -55,6 +55,31 @@ pub(crate) fn disk(steps: &[Command], run_step: RunStep<'_>) -> Result<Prepared,
     Ok(Prepared { disk: last.expect("there is a step").disk, was_cached: false })
 }
 
+/// Returns the disk that `run` makes for a container. `settings` describes all inputs except the `files` that the test copies
+/// and the real files that the container reads.
+#[cfg(feature = "images")]
+pub(crate) fn container_disk(
+    settings: &str,
+    files: &[InitialFile],
+    run: impl FnOnce() -> Result<Snapshot, String> + Send,
+) -> Result<Prepared, String> {
+    let mut key = new_key() + settings;
+    describe_files(files, &mut key)?;
+    let entry = Entry::new(key);
+    if let Some(cached) = entry.load() {
+        return Ok(Prepared { disk: cached.disk, was_cached: true });
+    }
+    let made = entry.load_or_make(|| {
+        let (disk, inputs) = real_files::recording(|| on_new_thread(run));
+        Ok((disk?, inputs))
+    })?;
+    Ok(Prepared { disk: made.disk, was_cached: false })
+}
+
+fn new_key() -> String {
+    format!("tumult {}, format {FORMAT}\n", env!("CARGO_PKG_VERSION"))
+}
+
 /// Calls `run` on a new thread, so that the thread-locals of the test's run stay as they are.
 #[expect(clippy::disallowed_methods, reason = "the two threads never run at the same time")]
 fn on_new_thread(run: impl FnOnce() -> Result<Snapshot, String> + Send) -> Result<Snapshot, String> {
@@ -67,7 +92,11 @@ fn describe(step: &Command, key: &mut String) -> Result<(), String> {
     let executable = Executable::find(step.invocation.clone()).map_err(|error| error.to_string())?;
     let read_only: Vec<_> = step.invocation.read_only.iter().map(|path| std::path::absolute(path).ok()).collect();
     _ = writeln!(key, "{} {:?} {read_only:?}", executable.path(), step.invocation);
-    for (path, source) in step.files() {
+    describe_files(step.files(), key)
+}
+
+fn describe_files(files: &[InitialFile], key: &mut String) -> Result<(), String> {
+    for (path, source) in files {
         let mut hasher = StableHasher::default();
         match source {
             FileSource::Real(real) => hash_tree(real, &mut hasher).map_err(|error| {

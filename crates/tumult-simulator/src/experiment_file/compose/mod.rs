@@ -119,6 +119,12 @@ pub(crate) struct Service {
     ignored: Vec<(String, String)>,
 }
 
+impl Service {
+    pub(super) fn has_dependencies(&self) -> bool {
+        !self.after.is_empty()
+    }
+}
+
 /// A TCP port of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Port {

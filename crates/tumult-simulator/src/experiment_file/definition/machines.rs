@@ -34,6 +34,9 @@ pub(crate) struct Machine {
     pub(crate) init: Option<bool>,
     /// The URL of the Postgres, Mariadb or Redis server that the machine runs. Default: the one that its image runs.
     pub(crate) server: Option<String>,
+    /// Whether the Postgres or Mariadb of an image is initialised once for all runs. Default: yes, unless it has `depends_on`, or
+    /// `crash_states` searches that start.
+    pub(crate) reuse_first_start: Option<bool>,
     #[serde(skip)]
     pub(crate) login: Option<Login>,
     /// The ports on one of which it must listen to be ready, besides the conditions of `ready`.
