@@ -56,7 +56,7 @@ fn faults_of_worker(statement: &str) -> u64 {
         [[machines]]
         name = 'worker'
         restart = 'always'
-        command = ['sh', '-c', 'while sleep 0.3; do psql -h db -U postgres -c "{statement}"; done']"#
+        command = ['sh', '-c', 'echo "$0" | psql -h db -U postgres', '{statement} \watch 0.3']"#
     );
     first_pass(&search(&text, &BRIEFLY), "requests", "the work of worker")
 }
