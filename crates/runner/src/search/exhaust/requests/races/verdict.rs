@@ -261,6 +261,8 @@ impl Trial<'_> {
             let outcome = self.races.script_of(self.runner, &other).and_then(|script| {
                 let (order, settle) = (Order::Serial(SIDES.into()), self.script.settle);
                 let script = Script { order, is_observed: true, settle, ..script };
+                // With this time, the races share the snapshots of that seed.
+                other.search.request_at = Some(script.from);
                 other.search.staging.as_mut().expect("it has not changed").script = Ok(script.clone());
                 Outcome::of(&run_plainly(self.runner, &other), &script).ok_or_else(String::new)
             });
