@@ -13,6 +13,8 @@ use tumult_base::{ProcessId, Time};
 /// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
 const FAILED_STARTS: usize = 3;
 const BACKOFF: Duration = Duration::from_secs(20);
+/// For this time after the faults, a failure wakes no resting client. Most servers need a moment to come back.
+const COMEBACK: Duration = Duration::from_secs(5);
 
 /// The clients that record their flows.
 pub trait Clients {
@@ -130,7 +132,7 @@ impl Sim {
     /// Wakes the resting clients if a flow still fails after the faults.
     pub(crate) fn wake_clients(&self) {
         if let Some((clients, calm)) = self.awaited_recovery() {
-            clients.wake_after_failure(calm);
+            clients.wake_after_failure(calm + COMEBACK);
         }
     }
 
