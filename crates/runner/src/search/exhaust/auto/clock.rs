@@ -27,10 +27,14 @@ impl Clock {
         Self { begun, limit: runner.deadline, cutoff }
     }
 
-    /// Sets time aside for the run that checks determinism at the end: that of one run, but at most a quarter.
+    /// Sets time aside for the run that checks determinism at the end: that of one run, but at most a quarter. It may use half
+    /// of the overrun, and the last cases get the other half.
     pub(super) fn reserve(&mut self, run_time: Duration) {
-        let reserve = self.limit.map_or(Duration::ZERO, |limit| run_time.min((limit - self.begun) / 4));
-        self.limit.iter_mut().chain(&mut self.cutoff).for_each(|instant| *instant -= reserve);
+        let Some(limit) = &mut self.limit else { return };
+        let reserve = run_time.min((*limit - self.begun) / 4);
+        let overrun = self.cutoff.map_or_default(|cutoff| cutoff - *limit);
+        *limit -= reserve.saturating_sub(overrun / 2);
+        self.cutoff.iter_mut().for_each(|cutoff| *cutoff -= reserve);
     }
 
     /// Returns the instant from which no case begins.
@@ -59,5 +63,17 @@ mod tests {
         assert_eq!(deadlines(None), (true, begun + TIME));
         assert_eq!(deadlines(Some(begun + 5 * run_time)), (false, begun + 4 * run_time));
         assert_eq!(deadlines(Some(begun + run_time)), (false, begun + run_time * 3 / 4));
+    }
+
+    #[test]
+    fn reserve_takes_half_of_the_overrun_before_any_of_the_limit() {
+        let begun = Instant::now();
+        let at = |seconds| Some(begun + Duration::from_secs(seconds));
+        let instants = |run_time| {
+            let mut clock = Clock { begun, limit: at(100), cutoff: at(110) };
+            clock.reserve(Duration::from_secs(run_time));
+            (clock.limit, clock.cutoff)
+        };
+        assert_eq!([4, 20].map(instants), [(at(100), at(106)), (at(85), at(90))]);
     }
 }
