@@ -276,6 +276,7 @@ impl Sim {
             return self
                 .refuse(format!("`{name}` has `ready_within`, but no condition; add one, such as `ready_on_port`"));
         }
+        let mut have_clients_begun = false;
         // Each round makes a process ready, passes the only power cycle or an interruption, or fails the run.
         loop {
             while let Some(n) = unstarted.iter().position(|p| self.awaited_by(*p, &unstarted).is_none()) {
@@ -295,8 +296,10 @@ impl Sim {
                 return false;
             }
             self.note_ready(waiting);
-            if self.startup.conditions.is_empty() {
+            // A power cycle can follow in the last millisecond. The data then has the work of the clients too.
+            if self.startup.conditions.is_empty() && !have_clients_begun {
                 self.read_remains(remains::StartKind::Startup, self.is_interrupted());
+                have_clients_begun = !unstarted.is_empty();
             }
         }
         if !unstarted.is_empty() {

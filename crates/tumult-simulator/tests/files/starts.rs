@@ -92,3 +92,15 @@ fn start_races_first_at_its_first_write() {
     search("first-write.toml", &changed(&text, "'requests'", "'races'"))
         .assert_finding("WRONG_EFFECT", "on request \"CREATE TABLE users\"");
 }
+
+#[test]
+fn setup_of_a_client_is_no_remainder_of_a_start() {
+    let text = "title = 'start'\nsearch = 'auto'\nphases = { warmup = '0s', baseline = '1s', during = '2s' }\n\
+        servers = [{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE users (n int)' }]\n\
+        [[machines]]\nname = 'web'\ncommand = ['sh', '-c', 'echo up; echo x >/late; exec sleep 1000']\n\
+        ready.output = 'up'\nrestart = 'always'\n\
+        [[workload]]\nname = 'user'\nevery = '1s'\nsetup = [{ sql = 'INSERT INTO users VALUES (0)' }]\n\
+        request.sql = 'INSERT INTO users VALUES ({n})'";
+    let ran = run("late-crash.toml", text, &[("TUMULT_FOCUS", "startup")]);
+    assert!(ran.code == 0 && ran.report.contains("interrupted starts: "), "{}", ran.report);
+}
