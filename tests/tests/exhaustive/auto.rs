@@ -1,10 +1,11 @@
 //! `search = "auto"` against a model of a shop that sends a mail for each order. Its test declares no check.
 
 use std::cell::Cell;
+use std::io::{Read as _, Write as _};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tumult_sim::data::Row;
+use tumult_sim::data::{Data, Row};
 use tumult_sim::fault::{Budget, FaultKind, Profile, load_factor};
 use tumult_sim::net::{TcpConfig, TcpListener, TcpStream};
 use tumult_sim::search::{Found, Search};
@@ -175,6 +176,22 @@ fn rows_of_a_store_are_compared_whatever_its_protocol() {
     };
     assert_finds(&search(false), &["LOST_EFFECT", "`orders` lacks (name=/orders/"]);
     assert_eq!(search(true).report(), None);
+}
+
+#[test]
+fn requests_that_read_the_data_get_no_faults() {
+    let found = Search::new("reader").seeds(2).auto().run(|sim: &mut Sim| {
+        let store = sim.process("store", || serve(async |_| reply(true)));
+        sim.data_of(store, |_| {
+            let mut stream = std::net::TcpStream::connect("store:1").map_err(|error| error.to_string())?;
+            stream.write_all(b"DUMP all").and_then(|()| stream.read(&mut [0])).map_err(|error| error.to_string())?;
+            Ok(Data::default())
+        });
+        sim.client("user", async { _ = post("store", "/orders/1").await });
+        sim.run();
+    });
+    let note = &found.notes()[0];
+    assert!(note.contains("request faults: ") && !note.contains("tumult-inspector"), "{note}");
 }
 
 #[test]

@@ -115,6 +115,7 @@ impl Sim {
 
     /// Reads the data of all servers for the audit.
     pub(super) fn keep_last_state(&mut self) {
+        self.faults.period.before_audit = Some(self.count_writes());
         self.audit.last_state = Some(LastState { at: self.now(), dumps: self.read_data(|_| true, Scope::Rows) });
     }
 

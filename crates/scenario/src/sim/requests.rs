@@ -20,6 +20,8 @@ pub(super) struct Period {
     begins_with_triggers: bool,
     /// Its end, and the numbers of the writes and of the listed suspensions by then.
     end: Option<(Time, u64, usize)>,
+    /// The number of the writes before an audit has read the data. Its requests are no part of the test.
+    pub(super) before_audit: Option<u64>,
 }
 
 impl Period {
@@ -68,8 +70,8 @@ impl Sim {
 
     /// Begins the period, because faults are armed now.
     pub(super) fn begin_period(&mut self, begins_with_triggers: bool) {
-        self.faults.period =
-            Period { begun_at: self.now(), first_write: self.count_writes(), begins_with_triggers, end: None };
+        let (begun_at, first_write) = (self.now(), self.count_writes());
+        self.faults.period = Period { begun_at, first_write, begins_with_triggers, ..Period::default() };
         let is_first_of_search = self.config.search.lists_requests && !self.has_searched_fault();
         if is_first_of_search || self.run.world.borrow().core.trace.locates() {
             self.run.suspensions.borrow_mut().begin_list();
@@ -101,7 +103,7 @@ impl Sim {
         }
         let mut injector = self.hooks.injector.borrow_mut();
         let exchanges = std::mem::take(&mut injector.read_requests(&mut self.run.world.borrow_mut()).exchanges);
-        let Period { first_write, begins_with_triggers, end, .. } = self.faults.period;
+        let Period { first_write, begins_with_triggers, end, before_audit, .. } = self.faults.period;
         let (_, writes, suspended) = end.unwrap_or((Time::MAX, u64::MAX, suspensions.len()));
         suspensions.truncate(suspended);
         let (fault, disturbed) =
@@ -121,7 +123,7 @@ impl Sim {
             startup: 0..self.startup.interruptions.writes,
             starts: self.searchable_starts(),
             early_faults,
-            period: first_write..writes,
+            period: first_write..writes.min(before_audit.unwrap_or(u64::MAX)),
             ends_at,
             timeouts: self.faults.timeouts.clone(),
             focus: self.faults.focus.clone(),
