@@ -133,7 +133,7 @@ impl Search {
 
     /// Runs the cases, and again from zero if a run that does not repeat may be the fault of a snapshot.
     fn run_all_with_snapshots(&self, runner: &mut Runner<'_>, begun: Instant) -> Found {
-        runner.isolator.allow_snapshots(self.snapshots);
+        runner.isolator.allow_snapshots(self.snapshots, self.subject.is_standalone);
         let mut found = self.run_all(runner, begun);
         if let Some(failed) = found.failed.as_ref().filter(|failed| is_due_to_snapshot(failed, runner)) {
             runner

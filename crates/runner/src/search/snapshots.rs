@@ -109,8 +109,8 @@ pub(super) struct Snapshots {
 
 impl Snapshots {
     /// Begins a search. The workers may still have the snapshots of an earlier one.
-    pub(super) fn begin(&mut self, budget: Bytes) {
-        *self = Self { budget: budget.0, size: self.size, ..Self::default() };
+    pub(super) fn begin(&mut self, budget: Bytes, is_trusted: bool) {
+        *self = Self { budget: budget.0, size: self.size, is_trusted, ..Self::default() };
     }
 
     /// Returns the place at which the next run, which has these settings, should take a snapshot.
@@ -157,7 +157,7 @@ pub fn continue_from_drawn_moments(
     let runner = search.runner(&test, position.clone());
     let is_skipped = worker_action(&position, &runner).is_some();
     position.record(&Found::nothing());
-    runner.isolator.allow_snapshots(search.snapshots);
+    runner.isolator.allow_snapshots(search.snapshots, false);
     let mut hashes = vec![];
     for (_, seed) in (0..search.cases.len()).filter(|_| !is_skipped).map(|n| search.cases.get(n)) {
         let mut config = runner.config_of(seed);

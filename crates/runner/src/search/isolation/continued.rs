@@ -11,16 +11,9 @@ use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 impl Isolator {
-    /// Lets runs take snapshots, which keep at most this much memory.
-    pub(in crate::search) fn allow_snapshots(&self, budget: Bytes) {
-        self.snapshots().begin(budget);
-    }
-
-    /// Behaves like [`allow_snapshots`](Self::allow_snapshots), but no run tests the first snapshot.
-    #[cfg(feature = "command")]
-    pub(in crate::search) fn trust_snapshots(&self, budget: Bytes) {
-        self.allow_snapshots(budget);
-        self.snapshots().is_trusted = true;
+    /// Lets runs take snapshots, which keep at most this much memory. A run tests the first one, unless the test `is_trusted`.
+    pub(in crate::search) fn allow_snapshots(&self, budget: Bytes, is_trusted: bool) {
+        self.snapshots().begin(budget, is_trusted);
     }
 
     /// Lets all further runs start from zero, because snapshots would save no time.

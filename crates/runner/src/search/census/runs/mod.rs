@@ -143,7 +143,7 @@ impl<'a> Census<'a> {
             search.replay_pinned(&runner).map(|passed| notes = passed.notes).err().map(|failed| *failed)
         };
         if repeated.is_none() {
-            runner.isolator.trust_snapshots(search.snapshots);
+            runner.isolator.allow_snapshots(search.snapshots, true);
         }
         let (digests, endings, tally) = (vec![], vec![], Tally::default());
         let mut census = Self {

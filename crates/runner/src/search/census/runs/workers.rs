@@ -14,7 +14,7 @@ impl Workers {
     /// Gives them to a runner. Its snapshots are off at first, as in a new one.
     pub(super) fn lend_to(&self, runner: &mut Runner<'_>) {
         runner.isolator = Arc::clone(self.0.borrow_mut().get_or_insert(Arc::clone(&runner.isolator)));
-        runner.isolator.allow_snapshots(tumult_base::Bytes(0));
+        runner.isolator.allow_snapshots(tumult_base::Bytes(0), true);
     }
 
     /// Lets them end with the current census. The process cannot take another one then.
