@@ -147,13 +147,15 @@ impl Search {
     /// Makes the other fault-free runs, and derives the cases. Adds the timing of their audits to `config`.
     fn plan(&self, runner: &Runner<'_>, config: &mut SimConfig, first: &mut RunOutcome) -> Schedule {
         self.state.describe("learning from fault-free runs".into(), None);
-        let points = Point::take_all(first);
-        let timing = || runner.judge.as_ref()?.timings.of_undisturbed(runner, config, first);
-        let (races, timing) = join(runner.jobs, || self.race_cases(runner, &Survey::new(self, config, first)), timing);
-        config.search.timing = timing;
-        self.remember(runner, config, first);
+        let (points, first, untimed) = (Point::take_all(first), &*first, config.clone());
+        let races = || self.race_cases(runner, &Survey::new(self, &untimed, first));
+        let (races, singles) = join(runner.jobs, races, || {
+            config.search.timing =
+                runner.judge.as_ref().and_then(|it| it.timings.of_undisturbed(runner, config, first));
+            self.remember(runner, config, first);
+            single_flows::surveys(runner, config, first)
+        });
         self.state.describe("planning the cases".into(), None);
-        let singles = single_flows::surveys(runner, config, first);
         Schedule::new(Survey::new(self, config, first).cases(runner, points, races, singles), self.only_case().1)
     }
 

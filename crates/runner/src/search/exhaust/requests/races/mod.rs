@@ -89,7 +89,9 @@ impl Search {
         // The audit of an undisturbed run adds no request to recorded flows.
         let (config, gaps) =
             if flows.is_empty() { take_turns(runner, &config) } else { take_turns_of(survey.run, config) };
-        let first = runner.judge.as_ref().expect("a search has a judge").races.survey(runner, &config);
+        let known = &runner.judge.as_ref().expect("a search has a judge").races;
+        known.remember_turns(&config);
+        let first = known.survey(runner, &config);
         if let Some(failure) = &first.failure {
             let why = || {
                 format!("no race was tried, because the run fails if its requests take turns: {}", headline(failure))

@@ -21,6 +21,8 @@ pub(in crate::search) struct Races {
     pub(super) references: References<Reference>,
     /// The runs without a race, from which the scripts of a search follow.
     surveys: References<Arc<RunOutcome>>,
+    /// The stagings that let the requests of such runs take turns.
+    turns: References<Option<Box<Staging>>>,
 }
 
 impl Races {
@@ -49,8 +51,9 @@ impl Races {
 
     /// Makes the runs that yield the staging of a race. Returns the settings with it.
     fn learn(&self, runner: &Runner<'_>, config: &SimConfig) -> Option<SimConfig> {
-        let watching = watching_turns(config);
-        let (in_turns, _) = take_turns_of(&self.survey(runner, &watching), watching);
+        let mut in_turns = watching_turns(config);
+        let find = || take_turns_of(&self.survey(runner, &in_turns), in_turns.clone()).0.search.staging;
+        in_turns.search.staging = self.turns.get(without_race(&in_turns), find);
         let script = self.script_of(runner, &in_turns);
         let staging = Staging { script, ..*in_turns.search.staging.expect("its requests take turns") };
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
@@ -59,11 +62,14 @@ impl Races {
         self.known(config)
     }
 
+    /// Keeps the turns of a search, so that the token of one of its races needs no run to find them.
+    pub(super) fn remember_turns(&self, in_turns: &SimConfig) {
+        self.turns.get(without_race(&watching_turns(in_turns)), || in_turns.search.staging.clone());
+    }
+
     /// Makes the run with these settings, which have no script. The races of a search share one that lacks their fault.
     pub(super) fn survey(&self, runner: &Runner<'_>, config: &SimConfig) -> Arc<RunOutcome> {
-        let mut shared = unrecorded(config);
-        shared.search.request_at = None;
-        shared.plan.iter_mut().for_each(|plan| plan.retain(|fault| !is_removable(fault)));
+        let shared = without_race(config);
         let make = || Arc::new(run_plainly(runner, &shared));
         let is_shared = shared.plan.as_ref().is_some_and(|plan| !plan.iter().any(is_race));
         if is_shared { self.surveys.get(shared.clone(), make) } else { make() }
@@ -97,6 +103,14 @@ impl Races {
         Trial { runner, races: self, config, script, mirrors: script.is_symmetric() }.judge(run);
         true
     }
+}
+
+/// Returns the settings that all races of a search share.
+fn without_race(config: &SimConfig) -> SimConfig {
+    let mut shared = unrecorded(config);
+    shared.search.request_at = None;
+    shared.plan.iter_mut().for_each(|plan| plan.retain(|fault| !is_removable(fault)));
+    shared
 }
 
 /// Returns whether a search has added a race after the startup, on which the times of no other fault depend.
