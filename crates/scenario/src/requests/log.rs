@@ -77,6 +77,11 @@ pub struct Route {
 }
 
 impl Exchange {
+    /// Returns the end of its reply, or the time at which it was sent if it has none.
+    pub fn ended(&self) -> Time {
+        self.reply.as_ref().map_or(self.sent, |reply| reply.ended)
+    }
+
     fn begun_by(write: &Write) -> Self {
         let [sender, receiver] = [write.from, write.to].map(|it| it.index() as u32);
         let is_http = first_line(&write.bytes).ends_with(b" HTTP/1.1\r");

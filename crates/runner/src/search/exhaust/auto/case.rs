@@ -84,8 +84,8 @@ impl Case {
         self.config.plan.iter().flatten().filter(|fault| fault.is_searched())
     }
 
-    /// Estimates its real time with its references, in that of a race. The weights were measured with one web service.
-    /// They only order the cases, and scale the estimate of the remaining time.
+    /// Estimates its real time with its references, in that of a race. The weights are rough estimates. They only
+    /// order the cases, and scale the estimate of the remaining time.
     pub(super) fn cost(&self) -> u32 {
         /// The cost of starting one machine, and the factor by which a long fault prolongs the workload.
         const START: u32 = 10;

@@ -108,9 +108,8 @@ pub(super) fn may_write(exchange: &Exchange) -> bool {
 
 /// Returns whether the server has synced its disk during a call, as it does for a commit.
 pub(super) fn has_synced(call: &Exchange, Listing { syncs, .. }: &Listing) -> bool {
-    let end = call.reply.as_ref().map_or(call.sent, |reply| reply.ended);
     let later = syncs[syncs.partition_point(|(_, at)| *at < call.sent)..].iter();
-    later.take_while(|(_, at)| *at < end).any(|(server, _)| *server == call.receiver)
+    later.take_while(|(_, at)| *at < call.ended()).any(|(server, _)| *server == call.receiver)
 }
 
 /// Describes the write that a request completes, which ends the transactions of the operations `ended`: by its tables, keys

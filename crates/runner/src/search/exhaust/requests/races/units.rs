@@ -62,10 +62,6 @@ fn until_reply(all: &[Exchange], request: usize, first: usize) -> impl Iterator<
     (first..all.len()).take_while(move |index| all[*index].position < end)
 }
 
-pub(super) fn end_of(exchange: &Exchange) -> Time {
-    exchange.reply.as_ref().map_or(exchange.sent, |reply| reply.ended)
-}
-
 /// Returns the units of a run whose requests have taken turns, in their order.
 pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let (all, record) = (&run.listing.exchanges, &run.listing.races);
@@ -77,8 +73,8 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
         let is_start = Some(call.sender) == command || is_starting(run, call);
         let origin = if is_start { Origin::Start } else { Origin::Background };
-        let is_wait = !is_start && end_of(call) > call.sent + PAUSE_MAX;
-        let ended = if is_wait { call.sent } else { end_of(call) };
+        let is_wait = !is_start && call.ended() > call.sent + PAUSE_MAX;
+        let ended = if is_wait { call.sent } else { call.ended() };
         let continues = |unit: &&mut Unit| unit.origin == origin && (is_start || call.sent <= unit.ended + PAUSE_MAX);
         if let Some(unit) = latest.get(&call.sender).map(|unit| &mut units[*unit]).filter(continues) {
             unit.calls.push(index);
