@@ -28,6 +28,22 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Returns the time before which the clients of two schedules do the same, and wait for the same times. It is at most that
+    /// of the last pass.
+    pub fn parts_from(&self, other: &Self) -> Duration {
+        let of_client = |client: u32| {
+            let [ours, theirs]: [Vec<&Pass>; 2] =
+                [self, other].map(|schedule| schedule.passes.iter().filter(|pass| pass.client == client).collect());
+            let equal = ours.iter().zip(&theirs).take_while(|(one, other)| one == other).count();
+            let next = ours.get(equal).zip(theirs.get(equal)).filter(|(one, other)| one.at == other.at);
+            let last = next.map(|(pass, _)| pass).or_else(|| ours[..equal].last());
+            (ours != theirs).then(|| last.map_or_default(|pass| pass.at))
+        };
+        let clients: BTreeSet<u32> = self.passes.iter().chain(&other.passes).map(|pass| pass.client).collect();
+        let end = self.passes.iter().map(|pass| pass.at).max().unwrap_or_default();
+        clients.into_iter().filter_map(of_client).fold(end, Duration::min)
+    }
+
     /// Keeps the earlier half of the passes.
     pub(crate) fn first_half(mut self) -> Self {
         self.passes.sort_by_key(|pass| pass.at);

@@ -67,7 +67,7 @@ pub(crate) type Run<'a> =
     &'a dyn Fn(Option<&super::ReusableThread>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
 
 /// Maximum number of snapshots of a worker.
-pub const SLOTS: usize = 3;
+pub const SLOTS: usize = 4;
 
 /// The snapshots that a run uses, as numbers below [`SLOTS`]. None is usable after such a run has ended its process early.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

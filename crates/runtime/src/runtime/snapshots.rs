@@ -7,7 +7,8 @@ use tumult_base::Time;
 /// A place between two instants of a run. As a limit, it includes each place that is no later in any field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Position {
-    /// The virtual time. `None` is the end of the start-up, before faults are planned and clients start.
+    /// The virtual time. `None` is the end of the start-up, before faults are planned and clients start. In a reference it
+    /// counts from that end, as the times of its schedule do.
     pub at: Option<Time>,
     /// The number of events before it.
     pub events: u64,

@@ -118,8 +118,9 @@ impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
     fn run_phases(&mut self, epilogue: impl FnOnce(&mut Sim)) {
         self.x.start();
-        if let Some(last_pass) = self.x.instruct_clients() {
-            self.follow_schedule(last_pass, epilogue);
+        self.x.instruct_clients();
+        if self.x.reference_schedule().is_some() {
+            self.follow_schedule(epilogue);
         }
         self.in_phase(Phase::Baseline, Self::baseline);
         if !self.facts.failed_before_fault && !self.x.has_failed() {
@@ -140,13 +141,13 @@ impl Pipeline<'_, '_> {
     }
 
     /// Makes a reference for a search. It has the triggers of DURING, but takes no samples and has no verdict.
-    fn follow_schedule(&mut self, last_pass: Time, epilogue: impl FnOnce(&mut Sim)) -> ! {
+    fn follow_schedule(&mut self, epilogue: impl FnOnce(&mut Sim)) -> ! {
         let during = self.warm_at() + self.x.declared.baseline;
-        if during < last_pass && self.x.advance_to(during) {
+        if self.x.advance_in_schedule(during) {
             let triggers = self.x.triggers().to_vec();
             self.x.arm_triggers(&triggers);
-            let end = last_pass.min(during + self.x.declared.during);
-            self.x.advance_to(end);
+            let end = during + self.x.declared.during;
+            self.x.advance_in_schedule(end);
             self.x.heal_faults();
         }
         epilogue(self.x);

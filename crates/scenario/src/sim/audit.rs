@@ -9,6 +9,7 @@ use crate::data::Scope;
 use crate::fault::{Outcome, Profile, When};
 use crate::timing::Sample;
 use tumult_base::{ProcessId, Time};
+use tumult_oracle::Schedule;
 
 /// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
 const FAILED_STARTS: usize = 3;
@@ -20,6 +21,8 @@ const COMEBACK: Duration = Duration::from_secs(5);
 pub trait Clients {
     /// Tells them what the search wants of them.
     fn instruct(&self, config: &SimConfig);
+    /// Gives them the passes of a reference. That adds no event to the trace, so it can follow a snapshot.
+    fn follow(&self, schedule: &Schedule);
     /// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
     fn wake_after_failure(&self, since: Time);
     /// Returns whether all flows have worked since a time, with at most a latency.
@@ -37,7 +40,7 @@ pub struct AuditState {
     /// These clients.
     pub clients: Option<Rc<dyn Clients>>,
     /// Whether the phases may end once their flows work again. A declared check needs all of them.
-    pub can_end_early: bool,
+    pub may_skip_phases: bool,
     /// A time after the startup in which these clients at most log in, and in which no fault can occur.
     pub time_before_passes: Duration,
     /// The data of the servers, once it is read.
@@ -106,11 +109,24 @@ impl Sim {
         self.config.search.audit.is_none() || time.is_zero() || self.advance_to(self.now() + time)
     }
 
-    /// Instructs the clients. Returns the time of the last pass if the run is a reference.
-    pub(crate) fn instruct_clients(&self) -> Option<Time> {
-        self.audit.clients.as_ref()?.instruct(&self.config);
-        let last = self.config.search.schedule.as_ref()?.passes.iter().map(|pass| pass.at).max();
-        Some(self.ready_at() + last.unwrap_or_default())
+    /// Tells the clients what the search wants of them.
+    pub(crate) fn instruct_clients(&self) {
+        self.audit.clients.iter().for_each(|clients| clients.instruct(&self.config));
+    }
+
+    /// Runs a reference until `limit`, or until its last pass is due. Returns whether a pass is left.
+    ///
+    /// It looks only at the next pass, because the run may continue from a snapshot with other later ones.
+    pub(crate) fn advance_in_schedule(&mut self, limit: Time) -> bool {
+        loop {
+            let passes = self.config.search.schedule.iter().flat_map(|schedule| &schedule.passes);
+            let next = passes.map(|pass| self.ready_at() + pass.at).filter(|at| *at > self.now()).min();
+            match next {
+                Some(_) if self.now() >= limit => return true,
+                Some(next) if self.advance_to(next.min(limit)) => {}
+                _ => return false,
+            }
+        }
     }
 
     /// Reads the data of all servers for the audit.
@@ -124,7 +140,7 @@ impl Sim {
     fn awaited_recovery(&self) -> Option<(&dyn Clients, Time)> {
         let is_disturbed = self.has_searched_fault();
         let is_due = self.config.search.audit.is_some() && (is_disturbed || self.config.search.only_flow.is_some());
-        let clients = self.audit.clients.as_deref().filter(|_| is_due && self.audit.can_end_early)?;
+        let clients = self.audit.clients.as_deref().filter(|_| is_due && self.audit.may_skip_phases)?;
         let faults = self.fault_outcomes();
         let calm = calm_since(&faults).or_else(|| (!is_disturbed).then_some(self.faults.period.begun_at))?;
         faults.iter().all(|fault| fault.injected_at.is_some() && !fault.is_active()).then_some((clients, calm))

@@ -8,6 +8,7 @@ use crate::audit::Audit;
 use crate::fault::{PlannedFault, Style, replaceable_before};
 use crate::races::Staging;
 use tumult_base::{Choices, Time};
+use tumult_oracle::Schedule;
 use tumult_runtime::runtime::snapshots::Position;
 
 /// Returns the limit up to which two runs are the same, or `None` if they can differ from their beginning.
@@ -26,6 +27,8 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
         return None;
     }
     let departures = inspections.map(|inspection| inspection.from).chain(scripts.map(|script| script.from));
+    let schedules = one.search.schedule.as_ref().zip(other.search.schedule.as_ref());
+    let departures = departures.chain(schedules.map(|(ours, theirs)| Time::ZERO + ours.parts_from(theirs)));
     let before = departures.map(|from| from.as_nanos().checked_sub(1).map(Time::from_nanos));
     Some(Position { at: before.fold(last_common_time(one, other), Option::min), events, has_test })
 }
@@ -61,6 +64,9 @@ fn options(config: &SimConfig) -> SearchOptions {
         request_at: None,
         inspection: None,
         site: None,
+        // The patience of a reference matters only after its passes.
+        audit: config.search.audit.map(|audit| if config.search.schedule.is_some() { Audit::Brief } else { audit }),
+        schedule: config.search.schedule.as_ref().map(|it| Schedule { passes: vec![], is_varied: it.is_varied }.into()),
         staging: config.search.staging.as_ref().map(|it| Staging::without_race(it.entrances.clone())),
         ..config.search.clone()
     }
@@ -96,6 +102,7 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 mod tests {
     use super::*;
     use tumult_base::{Branch, Drawn, Redraw, Seed, Variation, VariedChoices as _};
+    use tumult_oracle::Pass;
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
@@ -166,6 +173,32 @@ mod tests {
             others.map(|other| common_past(&reference, &other)),
             [Some(Position::STARTED), Some(Position::STARTED), None]
         );
+    }
+
+    #[test]
+    fn references_share_the_passes_before_their_first_difference() {
+        let reference = |audit: Audit, passes: &[(u32, u64, usize)]| {
+            let pass = |&(client, second, acknowledged): &(u32, u64, usize)| Pass {
+                client,
+                at: Duration::from_secs(second),
+                acknowledged,
+                ..Pass::default()
+            };
+            let schedule = Some(Schedule { passes: passes.iter().map(pass).collect(), is_varied: false }.into());
+            let search = SearchOptions { audit: Some(audit), schedule, ..SearchOptions::default() };
+            SimConfig { search, ..SimConfig::default() }
+        };
+        let own = [(1, 0, 2), (1, 2, 2), (1, 4, 2), (1, 6, 2)];
+        let next_pass = |audit, passes: &[_]| {
+            let past = common_past(&reference(Audit::Brief, &own), &reference(audit, passes)).unwrap();
+            past.at.map(|at| (at + Duration::from_nanos(1)).since_start().as_secs())
+        };
+        assert_eq!(next_pass(Audit::Patient, &own), Some(6));
+        assert_eq!(next_pass(Audit::Brief, &[own[0], own[1], (1, 4, 1), own[3]]), Some(4));
+        // The client would already wait for another time.
+        assert_eq!(next_pass(Audit::Brief, &[own[0], own[1], own[3]]), Some(2));
+        assert_eq!(next_pass(Audit::Brief, &own[..2]), Some(2));
+        assert_eq!(next_pass(Audit::Brief, &[&own[..], &[(2, 4, 1)]].concat()), None);
     }
 
     #[test]

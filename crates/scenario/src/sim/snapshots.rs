@@ -139,9 +139,14 @@ impl Sim {
         self.snapshots.resume?;
         match self.config.search.snapshot?.0 {
             Wanted::SharedStart => self.can_share_start().then_some(Position::STARTED),
-            Wanted::Within(limit) => Some(limit),
+            Wanted::Within(limit) => Some(Position { at: limit.at.map(|at| at + self.origin()), ..limit }),
             Wanted::At(at) => Some(Position { at: Some(at), ..Position::END }),
         }
+    }
+
+    /// Returns the time from which the positions of this run count for its search.
+    fn origin(&self) -> Duration {
+        self.config.search.schedule.as_ref().map_or_default(|_| self.ready_at().since_start())
     }
 
     /// Returns the time and the events of a limit that lies ahead, once the faults are planned.
@@ -168,7 +173,10 @@ impl Sim {
         let saves_starts = at.is_none() && processes > 0 && self.snapshots.saved_time.is_zero();
         if is_usable && (saves_time || saves_starts || matches!(wanted, Wanted::At(_))) {
             match take_snapshot(room) {
-                Ok(Taken::Original { size }) => self.snapshots.taken = Some(Ok(Snapshot { position, size })),
+                Ok(Taken::Original { size }) => {
+                    let at = at.map(|at| Time::ZERO + at.since_start().saturating_sub(self.origin()));
+                    self.snapshots.taken = Some(Ok(Snapshot { position: Position { at, ..position }, size }));
+                }
                 Ok(Taken::Continuation) => {
                     self.snapshots.saved_time = time;
                     self.continue_as(resume(&self.config), position);
@@ -193,6 +201,9 @@ impl Sim {
         }
         if position.at.is_some() && former.plan != self.config.plan {
             self.replan();
+        }
+        if let Some((clients, schedule)) = self.audit.clients.as_ref().zip(self.config.search.schedule.as_ref()) {
+            clients.follow(schedule);
         }
     }
 }

@@ -63,8 +63,8 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let mut next = Instant::now() + every / 2;
     while !results.read(|results| results.is_over) {
         thread::sleep(next.saturating_duration_since(Instant::now()));
-        if let Some(script) = results.read(|results| results.audit.script.clone()) {
-            return audit::follow(client, results, &script);
+        if results.read(|results| results.audit.script.borrow().is_some()) {
+            return audit::follow(client, results);
         }
         // Each further pass would recur in all references.
         if results.read(|results| results.is_over && results.audit.is_questioned) {

@@ -10,6 +10,7 @@ mod reads;
 mod reference;
 mod steps;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -42,7 +43,7 @@ pub(super) struct Record {
     /// The passes that have ended, by their numbers.
     pub(super) passes: BTreeMap<u64, PassState>,
     /// In a reference, the passes that it must send.
-    pub(super) script: Option<Schedule>,
+    pub(super) script: RefCell<Option<Schedule>>,
     pace: Pace,
     /// The number of the passes that it has left out while it rested.
     pub(super) left_out: u64,
@@ -134,7 +135,7 @@ impl Results {
 
 /// Lets the search instruct the clients. Unless the file has checks that need the phases, these end once all flows work again.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: Vec<Observed<Results>>) {
-    sim.audit_state().can_end_early = !definition.has_checks() && !clients.is_empty();
+    sim.audit_state().may_skip_phases = !definition.has_checks() && !clients.is_empty();
     let with_process = |results: Observed<Results>| (process_of(sim, &results).0, results);
     let clients = Paced(clients.into_iter().map(with_process).collect());
     sim.audit_state().clients = Some(Rc::new(clients));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tumult_oracle::Schedule;
 use tumult_scenario::audit::{Audit, Pass};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{Clients, PlannedFaultInternals as _, SimConfig};
@@ -44,11 +45,19 @@ impl Clients for Paced {
                 _ => Pace::Usual,
             };
             results.update(|results| results.audit.pace = pace);
-            if let Some(mut script) = search.schedule.as_deref().cloned() {
+            if search.schedule.is_some() {
                 expiry::begin(results, *process, search.timing.as_deref());
-                script.passes.retain(|pass| pass.client == *process);
-                results.update(|Results { audit, .. }| (audit.script, audit.is_questioned) = (Some(script), true));
+                results.update(|results| results.audit.is_questioned = true);
             }
+        }
+        search.schedule.iter().for_each(|schedule| self.follow(schedule));
+    }
+
+    fn follow(&self, schedule: &Schedule) {
+        for (process, results) in &self.0 {
+            let mut script = schedule.clone();
+            script.passes.retain(|pass| pass.client == *process);
+            results.read(|results| results.audit.script.replace(Some(script)));
         }
     }
 

@@ -31,7 +31,7 @@ pub(in crate::experiment_file) fn answer_questions(client: &'static Client, resu
         sleep(POLL);
     }
     results.update(|Results { audit, .. }| {
-        if audit.script.is_none() {
+        if audit.script.get_mut().is_none() {
             choose_looks(client, audit.passes.values_mut().map(|state| &mut state.pass).collect());
         }
     });

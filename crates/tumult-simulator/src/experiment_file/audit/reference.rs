@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use tumult_oracle::{Extent, Schedule};
+use tumult_oracle::{Extent, Pass};
 use tumult_sim::Observed;
 
 use super::{PassState, answer_questions, expiry, repeat_setup};
@@ -12,14 +12,16 @@ use crate::experiment_file::request::send;
 use crate::experiment_file::results::Results;
 use crate::experiment_file::session::Session;
 
-/// Sends the passes of a `script`, and answers the questions about them.
-pub(in crate::experiment_file) fn follow(client: &'static Client, results: &Observed<Results>, script: &Schedule) {
+/// Sends the passes of its script, and answers the questions about them.
+pub(in crate::experiment_file) fn follow(client: &'static Client, results: &Observed<Results>) {
     let (begun, steps) = (Instant::now(), &client.request.0);
     // The setup has succeeded, although no pass may follow it.
     results.update(|results| results.begun = 1);
-    for pass in &script.passes {
-        let at = if script.is_varied { pass.at * 3 / 2 } else { pass.at };
+    for index in 0.. {
+        let Some(Pass { at, .. }) = scripted(results, index) else { break };
         expiry::sleep_until(client, results, begun + at);
+        // The run may have continued from a snapshot, with another script.
+        let pass = scripted(results, index).expect("that script has a pass at the same time");
         if pass.follows_setup {
             repeat_setup(results, &client.setup);
         }
@@ -36,4 +38,14 @@ pub(in crate::experiment_file) fn follow(client: &'static Client, results: &Obse
         results.update(|results| _ = results.audit.passes.insert(pass.number, state));
     }
     answer_questions(client, results);
+}
+
+/// Returns a pass of the client's script, at the pace of that script.
+fn scripted(results: &Observed<Results>, index: usize) -> Option<Pass> {
+    results.read(|results| {
+        let script = results.audit.script.borrow();
+        let script = script.as_ref()?;
+        let pass = script.passes.get(index)?.clone();
+        Some(Pass { at: if script.is_varied { pass.at * 3 / 2 } else { pass.at }, ..pass })
+    })
 }
