@@ -46,8 +46,9 @@ fn case(survey: &Survey<'_>, part: Part, condition: String, faults: Vec<(Duratio
 /// Keeps each machine that works with another one down for a long time, which prolongs DURING. One that must not be killed
 /// is only unreachable.
 pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
-    let Listing { exchanges, observations: Observations { clients, down, .. }, .. } = &survey.run.listing;
-    let calls = exchanges.iter().filter(|it| !clients.contains(&it.sender) && survey.focus.is_whole());
+    let Listing { exchanges, period, observations: Observations { clients, down, .. }, .. } = &survey.run.listing;
+    let requests = exchanges.iter().take_while(|request| request.position < period.end);
+    let calls = requests.filter(|it| !clients.contains(&it.sender) && survey.focus.is_whole());
     let mut machines: VecSet<u32> = calls.flat_map(|it| [it.sender, it.receiver]).collect();
     machines.retain(|it| !clients.contains(it) && !down.contains_key(it) && survey.oracle.covers(survey.run, *it));
     let outage = |machine: u32| {
