@@ -15,7 +15,7 @@ use tumult_base::counted;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::FailureInternals as _;
 
-const NO_CASE: &str = "the time ended before the search had finished a case; allow more time";
+const NO_CASE: &str = "the time ended before the search had finished a case; allow more time, because each search begins with its fault-free runs";
 
 /// Returns the result of a search whose time has ended during its fault-free runs.
 pub(super) fn before_cases(begun: Instant) -> Found {
