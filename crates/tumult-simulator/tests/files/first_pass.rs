@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 
-use crate::auto::{assert_clean, cases, findings, notes, search};
+use crate::auto::{FAIL_FAST, assert_clean, cases, findings, notes, search};
 use crate::{Ran, changed, command, folder_with, races, run, run_in};
 
 /// The search ends after one case, however slow the machine is.
@@ -28,7 +28,7 @@ fn first_pass(ran: &Ran, part: &str, work: &str) -> u64 {
 fn each_write_gets_each_basic_fault_once() {
     let ran = search(&notes(""), &BRIEFLY);
     let of = |work| ["requests", "crash-points", "operations"].map(|part| first_pass(&ran, part, work));
-    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 2, 0], [3, 2, 0], [0; 3]], "{}", findings(&ran));
+    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 3, 0], [3, 3, 0], [0; 3]], "{}", findings(&ran));
 
     let share = |shard| search(&notes(""), &[&BRIEFLY[..], &[("TUMULT_SHARD", shard)]].concat());
     let shares = ["1/2", "2/2"].map(|shard| cases(&share(shard), "planned"));
@@ -44,6 +44,31 @@ fn each_write_of_concurrent_flows_races_with_its_copy() {
     let copies = ["POST /order/", "POST /register/"].map(|work| first_pass(&ran, "races", work));
     // Both are held at their write and at their commit, and the second also at its read.
     assert_eq!(copies, [2, 3], "{}", findings(&ran));
+}
+
+/// Asserts that a search stops at a finding with these `parts`, before it has completed its first pass.
+#[track_caller]
+fn assert_first_pass_finds(text: &str, parts: (&str, &str)) {
+    let ran = search(text, &[FAIL_FAST]);
+    ran.assert_finding(parts.0, parts.1);
+    assert!(cases(&ran, "first_pass_left") > 0, "{}", findings(&ran));
+}
+
+#[test]
+fn kill_comes_between_the_commits_of_one_request() {
+    assert_first_pass_finds(
+        &(String::from("random_faults.kinds = ['kill']\n") + &notes("clears counts")),
+        ("is left half done", "PUT /"),
+    );
+    assert_clean(&search(&notes("counts"), &[]));
+}
+
+#[test]
+fn insertion_races_although_an_update_of_its_table_follows() {
+    let text = changed(&races::file("sign_up/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
+    let text = changed(&text, "title = 'races'", "title = 'notes'");
+    // The insertion, the update, the last commit and the read.
+    assert_eq!(first_pass(&search(&text, &BRIEFLY), "races", "POST /sign_up/"), 4);
 }
 
 /// Returns the number of request faults in the first pass of a worker that keeps sending a `statement`.

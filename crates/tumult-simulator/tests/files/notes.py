@@ -60,7 +60,11 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
         if os.path.exists(f"{name}.taken"):
             return 409, ""
         save(f"{name}.taken", "")
+    if method == "PUT" and "clears" in OPTIONS:
+        save(name, "")
     save(name, text)
+    if "counts" in OPTIONS:
+        save("visits", "some")
     WRITES.append(name)
     return 200, ""
 

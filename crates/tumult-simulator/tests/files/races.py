@@ -91,6 +91,12 @@ def register(db: Database, name: str) -> None:
     db(f"INSERT INTO users VALUES ('{name}')")
 
 
+def sign_up(db: Database, name: str) -> None:
+    register(db, name)
+    db("COMMIT")
+    db(f"UPDATE users SET name = name WHERE name = '{name}'")
+
+
 def book(db: Database, event: str) -> None:
     if len(db(f"SELECT name FROM users WHERE name = '{event}'")) >= 3:
         raise Refusal

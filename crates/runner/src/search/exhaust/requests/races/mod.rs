@@ -171,11 +171,13 @@ fn held_work(survey: &Survey<'_>, run: &RunOutcome, script: &Script) -> String {
     survey.work_of(start.sender, Some(counterpart.sent))
 }
 
-/// Names the data that the held call of a race writes.
+/// Names the data that the held call of a race writes, and the kind of that write. An update must not stand for an insertion.
 fn held_data(run: &RunOutcome, script: &Script) -> VecSet<String> {
     let Order::Overlap(call, _) = script.order else { return VecSet::new() };
     let written = Footprint::of(&[call], &run.listing).written.into_iter();
-    written.map(|(server, name)| format!("{server} {}", name.unwrap_or_default())).collect()
+    let writes = run.listing.exchanges[call].operations().filter(|operation| !operation.targets.is_empty());
+    let names = written.map(|(server, name)| format!("{server} {}", name.unwrap_or_default()));
+    names.chain(writes.map(|operation| operation.kind.clone())).collect()
 }
 
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.
