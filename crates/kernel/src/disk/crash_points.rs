@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::ext4::Journal;
 use super::parts::Operation;
 use super::{Action, At, Class, Disk, DiskModel, PendingParts};
-use tumult_base::{Bytes, ProcessId, Time, VecMap, VecSet, stable_hash};
+use tumult_base::{Bytes, ProcessId, Time, VecMap, VecSet};
 
 /// The crash points of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,8 +32,6 @@ pub struct CrashPoint {
     pub pending: PendingParts,
     /// If the next operation needs space: the capacity into which only half of it fits.
     pub tight_capacity: Option<Bytes>,
-    /// If the next operation is a sync: a number that tells its file or directory from the others.
-    pub synced: Option<u64>,
 }
 
 /// The moment of a crash point.
@@ -136,7 +134,7 @@ impl Survey {
         &mut self,
         (id, now): (ProcessId, Time),
         disk: &mut Disk,
-        (action, at): (Action, At<'_>),
+        action: Action,
         (before, used): (PendingParts, Bytes),
     ) {
         let after = self.pending_parts(id, disk);
@@ -151,13 +149,13 @@ impl Survey {
         }
         // A fault precedes all operations of its instant. The later ones are pending at the next point.
         if self.last.get(&id.0).is_none_or(|(at, _)| *at < now) {
-            let synced = (action.class() == Class::Sync).then(|| match at {
-                At::File(fd) => disk.device().below().node_of(fd).map_or(0, |node| node.0.into()),
-                At::Dir(path) | At::Entry(path) => stable_hash(path.as_bytes()),
-            });
-            let moment = if synced.is_some() { CrashMoment::BeforeSync(now) } else { CrashMoment::BeforeWrite(now) };
+            let moment = if action.class() == Class::Sync {
+                CrashMoment::BeforeSync(now)
+            } else {
+                CrashMoment::BeforeWrite(now)
+            };
             let tight_capacity = Some(disk.room().1).filter(|now| *now > used).map(|now| Bytes(used.0.midpoint(now.0)));
-            self.found.points.push(CrashPoint { process: id.0, moment, pending: before, tight_capacity, synced });
+            self.found.points.push(CrashPoint { process: id.0, moment, pending: before, tight_capacity });
         }
         self.last.insert(id.0, (now, after));
     }
@@ -178,7 +176,6 @@ impl Survey {
                 moment: CrashMoment::Finished(finishes),
                 pending,
                 tight_capacity: None,
-                synced: None,
             });
         } else if just_after(at) < now {
             self.add_last(id.0, at, pending);
@@ -197,7 +194,6 @@ impl Survey {
             moment: CrashMoment::AfterLastChange(just_after(at)),
             pending,
             tight_capacity: None,
-            synced: None,
         });
     }
 }

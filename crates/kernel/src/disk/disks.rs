@@ -156,7 +156,7 @@ impl Disks {
         let has_changed = action == Action::Open && memory.journal.next > entries;
         let change = if memory.names.len() == names { TRUNCATES } else { CREATES };
         if let Some((survey, before)) = self.survey.as_mut().zip(before) {
-            survey.after((id, core.now), disk, (action, at), before);
+            survey.after((id, core.now), disk, action, before);
         }
         note(core, id, action, &result.as_ref().map(|_| what));
         if has_changed && core.trace.locates() {

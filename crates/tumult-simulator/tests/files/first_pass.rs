@@ -28,7 +28,7 @@ fn first_pass(ran: &Ran, part: &str, work: &str) -> u64 {
 fn each_write_gets_each_basic_fault_once() {
     let ran = search(&notes(""), &BRIEFLY);
     let of = |work| ["requests", "crash-points", "operations"].map(|part| first_pass(&ran, part, work));
-    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 3, 0], [3, 3, 0], [0; 3]], "{}", findings(&ran));
+    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 4, 0], [3, 4, 0], [0; 3]], "{}", findings(&ran));
 
     let share = |shard| search(&notes(""), &[&BRIEFLY[..], &[("TUMULT_SHARD", shard)]].concat());
     let shares = ["1/2", "2/2"].map(|shard| cases(&share(shard), "planned"));
@@ -61,6 +61,12 @@ fn kill_comes_between_the_commits_of_one_request() {
         ("is left half done", "PUT /"),
     );
     assert_clean(&search(&notes("counts"), &[]));
+}
+
+#[test]
+fn synced_append_is_torn() {
+    assert_first_pass_finds(&notes("history"), ("NO_RECOVERY", "a record is torn"));
+    assert_clean(&search(&notes("history lenient"), &[]));
 }
 
 #[test]

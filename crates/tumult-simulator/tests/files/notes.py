@@ -9,6 +9,7 @@ OPTIONS = set(sys.argv[1:])
 SESSION = os.urandom(8).hex()
 WRITES: list[str] = []
 AGENTS: set[str] = set()
+RECORD = b"x" * 1300
 
 
 def sync(path: str) -> None:
@@ -65,6 +66,9 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
     save(name, text)
     if "counts" in OPTIONS:
         save("visits", "some")
+    if "history" in OPTIONS:
+        os.write(HISTORY, RECORD)
+        os.fsync(HISTORY)
     WRITES.append(name)
     return 200, ""
 
@@ -74,6 +78,10 @@ if "heartbeat" in OPTIONS:
     if "removed" in OPTIONS:
         os.remove("heartbeat")
     sync(".")
+if "history" in OPTIONS:
+    HISTORY = os.open("history", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+    sync(".")
+    assert "lenient" in OPTIONS or not open("history", "rb").read().replace(RECORD, b""), "a record is torn"
 if "overzealous" in OPTIONS and os.path.exists("draft") and open("draft").read() == "second":
     for name in os.listdir():
         if name.startswith("memo"):

@@ -9,7 +9,7 @@ use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
 use tumult_base::{OrderBy, Time};
-use tumult_kernel::disk::{Lost, PendingParts};
+use tumult_kernel::disk::{CrashMoment, Lost, PendingParts};
 use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
@@ -20,8 +20,16 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 const FIRST_POINTS: usize = 8;
 /// Maximum number of points of one piece of work.
 const POINTS_MAX: usize = 512;
-/// Maximum number of its earlier commits at which the first pass kills it.
-const COMMITS_MAX: usize = 5;
+/// Maximum number of its earlier syncs at which the first pass kills it.
+const SYNCS_MAX: usize = 5;
+
+/// The share of its unsynced changes that a disk loses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Loss {
+    Nothing,
+    Part,
+    All,
+}
 
 /// The facts that the cases of one crash point share.
 #[derive(Debug)]
@@ -71,8 +79,9 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
         let wanted = of_first_pass(&points);
         for (pass, (_, point)) in chosen {
             let pass = variant + pass + usize::from(is_tried_late(&point.at));
-            for (turn, fault, case) in at_point(survey, point, &work.1, occasion(survey, work, time(point))) {
-                let place = wanted.iter().position(|(own, kind)| time(own) == time(point) && *kind == fault);
+            for (turn, loss, case) in at_point(survey, point, &work.1, occasion(survey, work, time(point))) {
+                let place = wanted.iter().position(|(own, kind)| time(own) == time(point) && *kind == loss);
+                let fault = if loss == Loss::Nothing { BasicFault::Kill } else { BasicFault::PowerLoss };
                 let aim = place.map(|place| Aim { fault, data: [format!("disk {} {place}", work.0)].into() });
                 ranked.push(((pass + turn, time(point)), Case { aim, ..case }));
             }
@@ -83,18 +92,20 @@ pub(super) fn cases(survey: &Survey<'_>, mut points: Vec<Point>, known: &mut Pie
     ranked.into_iter().map(|(_, case)| case).collect()
 }
 
-/// Returns the faults that the first pass has for the `points` of one piece of work, which are in the order of their times.
-fn of_first_pass<'a>(points: &[&'a Point]) -> Vec<(&'a Point, BasicFault)> {
-    let syncs: Vec<&Point> = points.iter().copied().filter(|point| point.at.synced.is_some()).collect();
+/// Returns the crashes that the first pass has for the `points` of one piece of work, which are in the order of their times.
+fn of_first_pass<'a>(points: &[&'a Point]) -> Vec<(&'a Point, Loss)> {
+    let is_sync = |point: &&Point| matches!(point.at.moment, CrashMoment::BeforeSync(_));
+    let syncs: Vec<&Point> = points.iter().copied().filter(is_sync).collect();
     // Just before its last sync, a write has changed the most without being complete.
     let Some(&last) = syncs.last().or(points.last()) else { return vec![] };
-    let mut all = vec![(last, BasicFault::Kill), (last, BasicFault::PowerLoss)];
+    let mut all = vec![(last, Loss::Nothing), (last, Loss::All)];
     if let Some((_, earlier)) = syncs.split_last().filter(|_| !last.is_of_start_up) {
+        all.push((last, Loss::Part));
         // Its first sync may save what the work before it has acknowledged, but left unsynced.
-        all.extend(earlier.first().map(|first| (*first, BasicFault::PowerLoss)));
-        // The commits of a store end alike, with a sync of its log, its main file or its directory.
-        let commits = earlier.iter().filter(|point| point.at.synced == last.at.synced);
-        all.extend(commits.take(COMMITS_MAX).map(|commit| (*commit, BasicFault::Kill)));
+        all.extend(earlier.first().map(|first| (*first, Loss::All)));
+        // The others can belong to earlier commits, or to other files.
+        let stride = earlier.len().div_ceil(SYNCS_MAX).max(1);
+        all.extend(earlier.iter().step_by(stride).map(|sync| (*sync, Loss::Nothing)));
     }
     all
 }
@@ -127,13 +138,13 @@ fn occasion(survey: &Survey<'_>, (process, work): &(u32, String), at: Time) -> S
     }
 }
 
-/// Returns a case for each state of a point, with its turn and its fault. The loss of nothing and that of all come first.
+/// Returns a case for each state of a point, with its turn and its loss. The loss of nothing and that of all come first.
 fn at_point(
     survey: &Survey<'_>,
     point: &Point,
     work: &str,
     occasion: String,
-) -> impl Iterator<Item = (usize, BasicFault, Case)> {
+) -> impl Iterator<Item = (usize, Loss, Case)> {
     let (pending, ready_at) = (&point.at.pending, survey.run.executables.ready_at);
     let crash = Arc::new(Crash { pending: pending.clone(), machine: survey.name(point.at.process), occasion });
     let follows_rewrite = !point.is_of_start_up && pending.last_rewrite > Some(ready_at);
@@ -141,8 +152,12 @@ fn at_point(
         let config = point.config_of((survey.config, ready_at), &survey.run.process_names, lost.clone());
         let mut case = Case::new(Part::CrashPoints, work.to_owned(), crash.condition(lost), config);
         case.config.search.site.as_mut().expect("a new case has one").follows_rewrite = follows_rewrite;
-        let (turn, fault) = if lost.is_empty() { (0, BasicFault::Kill) } else { (index, BasicFault::PowerLoss) };
-        (turn, fault, Case { crash: Some(Arc::clone(&crash)), ..case })
+        let (turn, loss) = match index {
+            _ if lost.is_empty() => (0, Loss::Nothing),
+            0 => (0, Loss::All),
+            _ => (index, Loss::Part),
+        };
+        (turn, loss, Case { crash: Some(Arc::clone(&crash)), ..case })
     })
 }
 
