@@ -30,4 +30,5 @@ class Notes(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+HTTPServer.request_queue_size = 1024  # all flows connect at once
 HTTPServer(("0.0.0.0", 8000), Notes).serve_forever()  # on the simulated network
