@@ -65,9 +65,12 @@ pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tes
     test_showing(args, variables, |_| true)
 }
 
-/// Does the same for a test that should fail, without cargo's error about that.
+/// Does the same for a test that should fail, without the verdicts of cargo and the harness about that.
 pub(crate) fn failing_test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tested, Error> {
-    test_showing(args, variables, |line| !line.starts_with("error: test failed"))
+    test_showing(args, variables, |line| {
+        !["error: test failed", "test result: FAILED"].iter().any(|start| line.starts_with(start))
+            && !line.ends_with("FAILED")
+    })
 }
 
 fn test_showing(args: &[String], variables: &[(&str, PathBuf)], shows: fn(&str) -> bool) -> Result<Tested, Error> {

@@ -14,7 +14,7 @@ trap 'cat "$output"; rm -rf "$folder"' EXIT
 # The pages show the first finding of each search.
 export PATH=${CARGO_TARGET_DIR:-$PWD/target}/debug:$PATH TUMULT_EXPLAIN=off TUMULT_FAIL_FAST=1
 export PIP_CONSTRAINT=$folder/constraints
-unset CARGO_TARGET_DIR TUMULT_OUT
+unset CARGO_TARGET_DIR TUMULT_OUT CI
 echo psycopg2-binary==2.9.13 >"$PIP_CONSTRAINT"
 
 # block LANGUAGE NUMBER: prints that code block of the current page.

@@ -91,7 +91,7 @@ fn fixed_failure_mode_fails_if_its_compaction_no_longer_happens() {
     let put = "posix.sync(); paths.append(path)\n        if len(paths) % EVERY == 0:\n            compact(paths[-2])";
     project.edit("notes.py", "if DURABLE:\n            posix.sync()", put);
     let found = project.run(SEARCH, 1, &["2 new failure modes"]);
-    assert!(found.contains("web crashes") && !found.contains("loses power"));
+    assert!(found.contains("web shuts down") && !found.contains("loses power"));
     let [lost, partial] = ids(&found)[..] else { panic!("expected two findings") };
     project.run(&format!("tumult accept {partial} --reason 'clients retry'"), 0, &[]);
     project.run(&format!("tumult new FM_001 '{NAME}' --from {lost}"), 0, &[MODE]);

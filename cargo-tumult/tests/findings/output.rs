@@ -65,10 +65,11 @@ fn finding_of_a_program_is_listed_once_and_accepted() {
     assert_eq!(ids(&known).len(), ids(&found).len());
 }
 
-fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
+fn finding(check: &str, pattern: Option<&str>) -> Finding {
+    let comparison = json!({ "heading": null, "reference": null, "steps": [], "pattern": pattern, "setting": null });
     let finding = json!({
-        "id": "", "key": { "symptom": "", "stop": stop }, "standing": "new", "check": check, "sentence": "", "part": part,
-        "condition": "", "trigger": [], "fault": fault, "story": [], "runs": 1, "token": "", "replay": "",
+        "id": "", "key": { "symptom": "", "stop": "kill" }, "standing": "new", "check": check, "sentence": "", "part": "requests",
+        "condition": "", "trigger": [], "fault": "kill", "story": [], "comparison": comparison, "runs": 1, "token": "", "replay": "",
     });
     serde_json::from_value(finding).unwrap()
 }
@@ -77,30 +78,31 @@ fn finding(check: &str, part: &str, stop: &str, fault: &str) -> Finding {
 fn list_says_how_much_of_a_story_it_leaves_out() {
     let text = |len: u32| {
         let story = (1..=len).map(|n| format!("step {n}")).collect();
-        Finding { story, ..finding("LOST_EFFECT", "requests", "kill", "kill") }.to_string()
+        Finding { story, ..finding("LOST_EFFECT", None) }.to_string()
     };
-    assert!(text(12).contains("step 12\n REPLAY"));
-    assert!(text(13).contains("step 11\n         … and 2 more lines on the page\n REPLAY"));
+    assert!(text(20).contains("step 20\n REPLAY"));
+    assert!(text(21).contains("step 19\n         … and 2 more lines on the page\n REPLAY"));
 }
 
 #[test]
-fn guard_is_that_of_the_catalogue_and_needs_a_fitting_fault() {
+fn guard_is_that_of_the_catalogue_and_needs_its_pattern_in_the_story() {
     let catalogue = ["job-queue", "quorum"].map(|system| {
         std::fs::read_to_string(format!("{}/../docs/systems/{system}-failure-modes.md", env!("CARGO_MANIFEST_DIR")))
             .unwrap()
     });
-    for (check, part, stop, fault, expected) in [
-        ("LOST_EFFECT", "requests", "power-loss", "power-loss", Some("FM_101")),
-        ("LOST", "crash-points", "power-loss", "power-cycle", Some("FM_101")),
-        ("LOST_EFFECT", "requests", "kill", "kill", None),
-        ("NO_RESTART", "crash-points", "kill", "power-cycle", Some("FM_002")),
-        ("DUPLICATED", "requests", "kill", "kill", Some("FM_001")),
-        ("DUPLICATED", "requests", "none", "pause", Some("FM_011")),
-        ("NO_RECOVERY", "operations", "none", "surge", Some("FM_009")),
-        ("NO_RECOVERY", "operations", "kill", "kill", None),
+    for (check, pattern, expected) in [
+        ("LOST_EFFECT", Some("unsynced-acknowledgement"), Some("FM_101")),
+        ("LOST", Some("unsynced-acknowledgement"), Some("FM_101")),
+        ("LOST_EFFECT", Some("repeated-write"), None),
+        ("NO_RESTART", Some("torn-write"), Some("FM_002")),
+        ("NO_RESTART", None, None),
+        ("DUPLICATED", Some("repeated-write"), Some("FM_001")),
+        ("DUPLICATED", Some("late-write"), Some("FM_011")),
+        ("DUPLICATED", None, None),
+        ("NO_RECOVERY", Some("backlog"), Some("FM_009")),
     ] {
-        let precedent = finding(check, part, stop, fault).precedent();
-        assert_eq!(precedent.as_ref().map(|it| it.id), expected, "{check} after {fault}");
+        let precedent = finding(check, pattern).precedent();
+        assert_eq!(precedent.as_ref().map(|it| it.id), expected, "{check} with {pattern:?}");
         if let Some(it) = precedent {
             let row = format!("| [{}](../../{}) | {} |", it.id, it.spec, it.name);
             assert!(line(&catalogue.concat(), &row).contains(it.guard));

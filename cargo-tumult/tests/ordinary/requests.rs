@@ -26,7 +26,7 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     retried("set n 1").has(0, &["1 passed", "checked: 3 retried writes"]);
     let found = retried("incr n");
     found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
-    found.has(1, &["A writes `n`, and B writes it again"]);
+    found.has(1, &["incr n => 2 ** again **"]);
     user.run(found.line("REPLAY ")).has(1, &["DUPLICATED"]);
     user.run(found.pin()).has(0, &["pinned in "]);
     retried("incr n").has(1, &[", pinned in "]);

@@ -102,14 +102,16 @@ impl Sub for Time {
 }
 
 /// Prints seconds without trailing zeros, but with at least three decimal places.
+/// Shows the seconds with all decimals that are not zero, but at least three. A precision, as in `{:.3}`, cuts off the others.
 impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (secs, mut frac, mut digits) = (self.0 / 1_000_000_000, self.0 % 1_000_000_000, 9);
-        while digits > 3 && frac % 10 == 0 {
+        while digits > 3 && (frac % 10 == 0 || f.precision().is_some_and(|most| digits > most)) {
             frac /= 10;
             digits -= 1;
         }
-        f.pad(&format!("{secs}.{frac:0digits$}s"))
+        let text = format!("{secs}.{frac:0digits$}s");
+        if f.precision().is_some() { f.write_str(&text) } else { f.pad(&text) }
     }
 }
 

@@ -1,11 +1,14 @@
 //! [`Difference`]: a harm that a comparison has found.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::Operation;
 use crate::mismatch::Mismatch;
-use crate::noise::{Row, View};
+use crate::noise::{Group, Row, View};
 use crate::observation::{Place, Question};
+use crate::{Operation, Value};
+
+/// Maximum number of the fields that identify an item.
+const IDENTITY_MAX: usize = 8;
 
 /// The ways in which a run can differ from its references, the gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +40,8 @@ pub struct Difference {
     pub expected: Option<Row>,
     /// The fields that only the run has; `None` if it lacks the item.
     pub actual: Option<Row>,
+    /// The fields that tell a changed item from the others at its place.
+    pub identity: Row,
     /// The number of items that differ in this way. The fields are those of the first.
     pub count: usize,
     /// The number of all items at its place, in the run and in the reference.
@@ -55,6 +60,22 @@ impl Difference {
         let ((place, question), [lacks, adds]) = (mismatch.group.clone(), mismatch.fields());
         let (expected, actual) = (mismatch.expected.as_ref().map(|_| lacks), mismatch.actual.as_ref().map(|_| adds));
         let sizes = views.map(|view| view.size(&mismatch.group));
-        Self { harm, is_reliable, operation: None, place, question, expected, actual, count: 1, sizes }
+        let changed = mismatch.actual.as_ref().zip(mismatch.expected.as_ref());
+        let identity = changed.map_or_default(|(ours, theirs)| views[0].identity(&mismatch.group, ours, theirs));
+        Self { harm, is_reliable, operation: None, place, question, expected, actual, identity, count: 1, sizes }
+    }
+}
+
+impl View {
+    /// Returns the fields that a row shares with its `counterpart`, and with no other row of its group.
+    pub(crate) fn identity(&self, group: &Group, row: &Row, counterpart: &Row) -> Row {
+        let rows = || self.groups.get(group).into_iter().flat_map(BTreeMap::keys);
+        let is_own = |field: &&(String, Value)| {
+            field.1.text().is_some()
+                && !field.1.is_blank()
+                && counterpart.binary_search(field).is_ok()
+                && rows().all(|other| other == row || other.binary_search(field).is_err())
+        };
+        row.iter().filter(is_own).take(IDENTITY_MAX).cloned().collect()
     }
 }

@@ -12,4 +12,4 @@ pub mod search;
 pub mod secrets;
 pub mod text;
 
-pub use report::sections;
+pub use report::{sections, story};

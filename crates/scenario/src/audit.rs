@@ -79,8 +79,6 @@ pub struct Tolerance {
 /// The facts about one run.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Observations {
-    /// The processes that use the system.
-    pub clients: VecSet<u32>,
     /// The ready-made servers, whose own files are not under test.
     pub dependencies: VecSet<u32>,
     /// The processes that would follow a surge.
@@ -105,6 +103,19 @@ pub struct Observations {
     pub samples: Vec<Sample>,
     /// All failures of the run, the main one first, once a search has judged it. Those of built-in checks have a defect.
     pub findings: Vec<(Failure, Option<Defect>)>,
+    /// The data that the main failure is about, or else the warning.
+    pub item: Option<Item>,
+}
+
+/// A row, a key, a call or a reply that differs from its reference. A story follows the operation that it belongs to.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Item {
+    /// The name of its table, its key or its call.
+    pub place: String,
+    /// The names and the values of the fields that differ, and the values that identify it.
+    pub words: Vec<String>,
+    /// The client that has written it, and the time of that request.
+    pub request: Option<(u32, Range<Time>)>,
 }
 
 /// The state of a system after its workload and its background work, and before the last questions of its clients.

@@ -13,6 +13,9 @@ use tumult_kernel::disk::Disk;
 use tumult_oracle::{Observation, Source};
 use tumult_runtime::runtime::{Factory, Run};
 
+/// The name of the process that reads the data of servers.
+pub const INSPECTOR: &str = "tumult-inspector";
+
 /// The committed contents of a server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -131,9 +134,6 @@ pub(crate) struct Readers {
 }
 
 impl Readers {
-    /// The name of the process that calls them.
-    pub(crate) const PROCESS: &str = "tumult-inspector";
-
     pub(crate) fn servers(&self) -> impl Iterator<Item = u32> {
         self.by_requests.keys().copied()
     }

@@ -122,7 +122,7 @@ fn lost_call_is_one_finding_that_replays() {
     let found = search(Shop::Careless, |_| ());
     assert_finds(
         &found,
-        &["1 new failure mode", "LOST_EFFECT an acknowledged request lacks its `POST /mails/*`", "TRIGGER on "],
+        &["1 new failure mode", "LOST_EFFECT an acknowledged request lacks its `POST /mails/*`", "trigger: on "],
     );
     let replay =
         |shop| Search::new("shop").replay(found.token().unwrap()).unwrap().run(move |sim: &mut Sim| run(sim, shop));

@@ -65,13 +65,9 @@ fn search(count: usize, is_idempotent: bool) -> Found {
 fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
     let found = search(3, false);
     let report = found.report().unwrap();
-    for part in [
-        "17 faults at 2 distinct requests (6 in all)",
-        "cause 1 of 1",
-        "breaks after",
-        "is late for",
-        "then    shop -> bank pay 00",
-    ] {
+    for part in
+        ["17 faults at 2 distinct requests (6 in all)", "cause 1 of 1", "breaks after", "is late for", "** again **"]
+    {
         assert!(report.contains(part), "{part}\n{report}");
     }
     let conditions: Vec<&str> = report.lines().filter(|line| line.contains("  if the ")).collect();
@@ -230,7 +226,7 @@ fn words_of_an_unknown_protocol_exclude_no_fault() {
 }
 
 #[test]
-fn cause_says_what_the_fault_has_done_to_the_request() {
+fn story_says_what_the_fault_has_done_to_the_request() {
     for minds_delay in [true, false] {
         let found = Search::new("binary").requests().run(|sim: &mut Sim| {
             let paid = sim.observe("paid", vec![]);
@@ -242,8 +238,8 @@ fn cause_says_what_the_fault_has_done_to_the_request() {
             sim.run();
         });
         let report = found.report().unwrap();
-        let effect = if minds_delay { "the reply is 2 s late (`withhold shop`)" } else { "the connection breaks (" };
-        assert!(report.contains(&format!("CAUSE   fault   {effect}")), "{report}");
-        assert!(report.contains("at      shop -> bank a request of 6 bytes"), "{report}");
+        let effect = if minds_delay { "the reply is held back for 2 s" } else { "the connection breaks" };
+        let line = |part: &str| report.lines().find(|line| line.contains(part) && line.contains("s  ")).expect(report);
+        assert!(line("  fault  ").ends_with(effect) && line("shop -> bank  6 bytes").contains(" ** "), "{report}");
     }
 }

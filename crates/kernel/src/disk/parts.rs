@@ -39,6 +39,13 @@ impl PendingParts {
         self.numbered().map(of).filter(|parts: &Vec<u32>| !parts.is_empty()).collect()
     }
 
+    /// Returns the time of the earliest operation of which a state loses a part.
+    pub fn first_loss(&self, lost: &Lost) -> Option<Time> {
+        let is_hit =
+            |parts: &Range<u32>| lost.iter().any(|some| *some.start() < parts.end && parts.start <= *some.end());
+        self.numbered().filter(|(_, parts)| is_hit(parts)).map(|(operation, _)| operation.at).min()
+    }
+
     /// Returns each operation with the numbers of its parts.
     pub fn numbered(&self) -> impl Iterator<Item = (PendingOperation, Range<u32>)> {
         self.operations.iter().scan(1, |next, operation| {
@@ -59,6 +66,8 @@ pub struct PendingOperation {
     pub names: u32,
     /// The trace event of the operation.
     pub event: u32,
+    /// Its time.
+    pub at: Time,
 }
 
 /// A pending operation with the numbers of its parts.
@@ -67,6 +76,7 @@ pub(super) struct Operation<'a> {
     pub(super) lengths: Range<u32>,
     pub(super) names: Range<u32>,
     pub(super) event: u32,
+    at: Time,
     /// The number of earlier entries in the journal of ext4.
     pub(super) position: u64,
     /// `None` for the change of a name.
@@ -97,7 +107,7 @@ impl Operation<'_> {
 
     pub(super) fn summary(&self) -> PendingOperation {
         let [sectors, lengths, names] = [&self.sectors, &self.lengths, &self.names].map(|parts| parts.len() as u32);
-        PendingOperation { sectors, lengths, names, event: self.event }
+        PendingOperation { sectors, lengths, names, event: self.event, at: self.at }
     }
 }
 
@@ -188,21 +198,21 @@ impl Memory {
     /// Returns the operations that have pending parts, in the order in which a power loss asks for their fates.
     pub(super) fn operations(&self) -> Vec<Operation<'_>> {
         let (mut all, mut next) = (vec![], 1);
-        let mut add = |counts: [usize; 3], event: u32, position: u64, edit| {
+        let mut add = |counts: [usize; 3], (event, at): (u32, Time), position: u64, edit| {
             let [sectors, lengths, names] = counts.map(|count| {
                 next += count as u32;
                 next - count as u32..next
             });
-            all.extend((counts != [0; 3]).then_some(Operation { sectors, lengths, names, event, position, edit }));
+            all.extend((counts != [0; 3]).then_some(Operation { sectors, lengths, names, event, at, position, edit }));
         };
         for (file, dirty) in self.dirty_files() {
             for (index, change) in dirty.changes.iter().enumerate() {
                 let edit = Edit { file, dirty, index };
                 let [sectors, lengths] = edit.counts();
-                add([sectors, lengths, 0], change.event, change.position, Some(edit));
+                add([sectors, lengths, 0], (change.event, change.at), change.position, Some(edit));
             }
         }
-        self.names.changes().iter().for_each(|change| add([0, 0, 1], change.event, change.position, None));
+        self.names.changes().iter().for_each(|change| add([0, 0, 1], (change.event, change.at), change.position, None));
         all
     }
 

@@ -84,6 +84,9 @@ impl<'a> Columns<'a> {
         if all.iter().any(|difference| difference.question.is_none()) {
             all.retain(|difference| difference.question.is_none());
         }
+        // A value from a request says more than one that the service has derived, such as the address of a client.
+        let is_given = |(_, value): &(String, Value)| value.text().is_some_and(race.is_given);
+        all.sort_by_key(|difference| !difference.expected.iter().flatten().any(is_given));
         let mut places = BTreeSet::new();
         all.retain(|difference| places.insert(difference.place.clone()));
         Ok(all)
@@ -109,7 +112,11 @@ impl<'a> Columns<'a> {
                 .then(|| extra_rows(one, other, group).next().cloned())?,
         });
         let mismatch = Mismatch { group: group.clone(), expected, actual };
-        Difference::of(&mismatch, [&self.race.view, &usual.view], harm, true)
+        let changed = extra_rows(&self.race, usual, group).zip(extra_rows(usual, &self.race, group)).next();
+        let identity = changed
+            .filter(|_| path.is_some())
+            .map_or_default(|(ours, theirs)| self.race.view.identity(group, ours, theirs));
+        Difference { identity, ..Difference::of(&mismatch, [&self.race.view, &usual.view], harm, true) }
     }
 
     fn extra_row(&self, column @ (group, path): &Column) -> Option<Difference> {

@@ -74,6 +74,8 @@ pub struct Race<'a> {
     pub outcome: &'a Outcome,
     /// Returns whether a service has sent a value to a place during it, and does not do so without the rival.
     pub has_sent: &'a dyn Fn(&Place, &str) -> bool,
+    /// Returns whether a value comes from the request of a client.
+    pub is_given: &'a dyn Fn(&str) -> bool,
     /// The keys that it has changed only by atomic increments, which cannot be lost.
     pub counters: Vec<String>,
     /// Returns a reference, or the reason for which there is none.

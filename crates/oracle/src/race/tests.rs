@@ -42,10 +42,18 @@ fn judge(
     };
     let race = outcome(results, &rows.iter().map(|row| (*row).to_owned()).collect::<Vec<_>>());
     let has_sent = &|_: &Place, value: &str| value == "sent";
-    Race { sides: [Side::Write; 2], is_copy: true, outcome: &race, has_sent, counters: vec![], references: &references }
-        .judge()
-        .unwrap()
-        .anomalies
+    Race {
+        sides: [Side::Write; 2],
+        is_copy: true,
+        outcome: &race,
+        has_sent,
+        is_given: &|_| false,
+        counters: vec![],
+        references: &references,
+    }
+    .judge()
+    .unwrap()
+    .anomalies
 }
 
 fn both(reply: &str) -> [(Answer, String); 2] {

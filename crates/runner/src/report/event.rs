@@ -53,7 +53,7 @@ const PROCESS_CHANGES: [&str; 12] = [
 const SIGNALLED: u32 = 11;
 
 /// Names of the disk operations, by the operation number of a `Kind::Disk` event.
-const DISK: [&str; 19] = [
+pub(super) const DISK: [&str; 19] = [
     "open",
     "read",
     "write",
@@ -160,7 +160,7 @@ impl RunView<'_> {
         self.describe(index, &record).1
     }
 
-    pub(super) fn name(&self, process: u32) -> &str {
+    pub(crate) fn name(&self, process: u32) -> &str {
         self.names.get(process as usize).map_or("(test)", String::as_str)
     }
 

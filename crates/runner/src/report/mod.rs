@@ -9,6 +9,7 @@ mod perfetto;
 mod race;
 pub mod sections;
 mod shiviz;
+pub mod story;
 mod suspects;
 #[cfg(test)]
 mod tests;
@@ -24,5 +25,5 @@ pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use suspects::{Suspect, Suspects};
 pub(crate) use text::{Details, FailureText};
-pub(crate) use traffic::{Story, Traffic};
+pub(crate) use traffic::Traffic;
 pub(crate) use words::hex;

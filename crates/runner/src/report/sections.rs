@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::story::Story;
+
 /// The subject of a section. `docs/reference/reports.md` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
@@ -74,7 +76,10 @@ pub struct Report {
     pub is_panic: bool,
     /// Whether a replay may end differently, because something outside the run has affected it.
     pub is_unrepeatable: bool,
-    /// The lines that tell how the failure came about, for a list of findings. They repeat sections, so they are not stored.
+    /// The story of the failure, for a finding. A section has its text, so it is not stored.
+    #[serde(skip)]
+    pub story: Story,
+    /// The lines of other sections that a finding shows if that story has no difference.
     #[serde(skip)]
     pub course: Vec<String>,
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::Story;
 use super::sections::{Label, Report};
+use super::story::Story;
 use super::words::span;
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
@@ -71,10 +71,10 @@ pub(crate) struct Details {
     pub(crate) plan: Vec<String>,
     /// The events that led to the failure.
     pub(crate) how: Vec<String>,
-    /// The course of the request that the failure names. It precedes `how`, or replaces it if it shows a difference.
+    /// The course of the operation that went wrong. It precedes `how`, or replaces it if it shows a difference.
     pub(crate) story: Story,
-    /// The habits of machines that the faults have changed.
-    pub(crate) changes: Vec<String>,
+    /// The events of its steps.
+    pub(crate) story_events: Vec<usize>,
     /// The last events, if it is unknown how the failure came about.
     pub(crate) last: Vec<String>,
     /// The event after which the failure is inevitable.
@@ -94,16 +94,10 @@ pub(crate) struct Details {
 }
 
 impl Details {
-    /// Returns the course of the failure. The most telling part comes first, because a list shows only a few lines.
+    /// Returns the lines that a finding needs besides its story.
     fn course(&self) -> Vec<String> {
-        let Self { story, cause, crashes, how, changes, output, .. } = self;
-        let parts = if story.has_difference {
-            vec![&story.lines, crashes, changes, cause, output]
-        } else if story.lines.is_empty() {
-            vec![cause, crashes, changes, how, output]
-        } else {
-            vec![cause, crashes, &story.lines, changes, output]
-        };
+        let Self { story, cause, crashes, how, output, .. } = self;
+        let parts = if story.has_difference() { vec![] } else { vec![cause, crashes, how, output] };
         parts.into_iter().flatten().flat_map(|text| text.lines()).map(str::to_owned).collect()
     }
 }
@@ -114,6 +108,7 @@ impl FailureText<'_> {
             is_panic: matches!(self.failure.cause, Cause::Panic { .. }),
             is_unrepeatable: !self.failure.is_reproducible(),
             sections: vec![],
+            story: self.details.story.clone(),
             course: self.details.course(),
         };
         out.add(Label::Found, &self.found(), "");
@@ -128,8 +123,8 @@ impl FailureText<'_> {
             ((&[][..], &**why), (&**hints, &[][..]))
         };
         out.add(Label::Why, &first_why.join("\n"), "");
-        let Story { lines: story, has_difference, .. } = &self.details.story;
-        if *has_difference {
+        let (story, has_difference) = (self.details.story.lines(), self.details.story.has_difference());
+        if has_difference {
             out.add(Label::How, &story.join("\n"), "");
         }
         out.add(Label::Crash, &self.details.crashes.join("\n"), "");
@@ -138,7 +133,6 @@ impl FailureText<'_> {
         out.add(Label::Stuck, &stuck, "");
         out.add(Label::Why, &last_why.join("\n"), "");
         out.add(Label::Race, &self.details.race.join("\n"), "");
-        out.add(Label::Changed, &self.details.changes.join("\n"), "");
         out.add(Label::Plan, &self.details.plan.join("\n"), "");
         out.add(Label::Budget, self.budget, "  ");
         out.add(Label::Suspect, &self.details.suspects.text(), "");
@@ -333,15 +327,5 @@ mod tests {
             process: Some("client".into()),
         };
         insta::assert_snapshot!(text(&failure).render());
-    }
-
-    #[test]
-    fn course_begins_with_the_story_only_if_that_shows_a_difference() {
-        let course = |has_difference: bool| {
-            let story = Story { lines: vec!["story".into()], has_difference, ..Story::default() };
-            Details { story, cause: vec!["cause".into()], how: vec!["events".into()], ..Details::default() }.course()
-        };
-        assert_eq!(course(true), ["story", "cause"]);
-        assert_eq!(course(false), ["cause", "story"]);
     }
 }

@@ -65,7 +65,7 @@ pub(super) fn write_failure_files(
         title: subject.path.clone(),
         sections: report.sections,
         suspects,
-        story: details.story.events.clone(),
+        story: details.story_events.clone(),
         lanes: details.lanes.clone(),
         runs,
     });

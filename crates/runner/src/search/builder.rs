@@ -60,6 +60,7 @@ pub struct Search {
     pub(super) config: SimConfig,
     /// Whether the standard test harness knows the test, so that a new process can run it.
     pub(super) in_harness: bool,
+    pub(super) is_in_ci: bool,
     /// Warnings about the token that is replayed.
     pub(super) warnings: Vec<String>,
     pub(super) replays: bool,
@@ -130,6 +131,7 @@ impl Search {
             time_budget: None,
             config: SimConfig::default(),
             in_harness: false,
+            is_in_ci: false,
             warnings: vec![],
             replays: false,
             was_explained: false,
@@ -166,10 +168,11 @@ impl Search {
     /// Creates the search for a test of the harness, configured by its declaration and the environment.
     pub(crate) fn for_test(subject: Subject, decl: &TestDecl, env: &Environment) -> Result<Self, Error> {
         let mut search = Self::of(subject);
-        search.in_harness = true;
+        (search.in_harness, search.is_in_ci) = (true, env.is_in_ci);
         search.folder = Some(artifacts::folder(&search.subject, env.out.as_deref()));
         search.jobs = env.jobs.map_or(search.jobs, NonZeroUsize::get);
-        search.check = env.check.unwrap_or(if decl.checked { Check::All } else { env.usual_check });
+        let usual_check = if env.is_in_ci { Check::Sample } else { Check::Light };
+        search.check = env.check.unwrap_or(if decl.checked { Check::All } else { usual_check });
         search.time_budget = env.time_budget;
         (search.config.search.disk, search.config.search.realism) = (env.disk, env.realism);
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });

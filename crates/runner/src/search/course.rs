@@ -1,6 +1,7 @@
-//! Describes the course of a failing run from its recording, without further runs.
+//! Describes the course of a failing run from its recording, and from that of a good run.
 
-use super::exhaust::describe_disturbances;
+use std::sync::Arc;
+
 use crate::report::{Details, How, RunView, Traffic};
 use tumult_base::VariedChoices as _;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
@@ -18,13 +19,14 @@ pub(super) fn describe_race(config: &SimConfig, run: &RunOutcome) -> Vec<String>
 }
 
 /// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
-/// events before it instead. `race` has the lines of RACE, if the report has them.
+/// events before it instead. `race` has the lines of RACE, if the report has them. `good_run` makes the reference of a story.
 pub(super) fn describe_causes(
     config: &SimConfig,
     recorded: &RunOutcome,
     located: &RunOutcome,
     failure: &Failure,
     race: Vec<String>,
+    good_run: &dyn Fn() -> Option<Arc<RunOutcome>>,
 ) -> Details {
     let Some(recording) = located.recording.as_ref().or(recorded.recording.as_ref()) else { return Details::default() };
     let view = RunView { recording, names: &recorded.process_names };
@@ -42,16 +44,17 @@ pub(super) fn describe_causes(
         hints.push("the test failed during setup, before anything was simulated".to_owned());
     }
     // No single event leads to a difference from another run.
-    let is_of_comparison = !best.listing.races.explanation.is_empty()
+    let is_of_comparison = best.listing.races.script.is_some()
         || best.listing.observations.findings.iter().any(|(found, defect)| defect.is_some() && found.process.is_none());
-    let traffic = if cause.is_empty() && !is_of_comparison { Traffic::of(best) } else { None };
-    let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
-    let changes = traffic.map_or_default(|it| it.changes(&story));
-    cause.extend(describe_disturbances(best));
-    // These two say all that the single events would, without the work of the servers.
-    let how = if cause.is_empty() || story.lines.is_empty() { how } else { vec![] };
+    let (story, story_events) = Traffic::of(best).and_then(|traffic| traffic.story(good_run)).unwrap_or_default();
+    for future in best.listing.suspensions.iter().filter(|future| future.is_cancelled) {
+        let process = view.name(future.process);
+        cause.push(format!("dropped a future of {process} at the point `{}`", future.point));
+        cause.extend(future.lines.iter().map(|line| format!("at      {line}")));
+    }
     let (how, last) = if is_of_comparison { Default::default() } else { (how, last) };
-    let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
+    let needs_fault =
+        !cause.is_empty() || best.listing.disturbed.is_some() || story.reference.is_some() && story.has_difference();
     Details {
         cause,
         crashes,
@@ -63,7 +66,7 @@ pub(super) fn describe_causes(
         race,
         how,
         story,
-        changes,
+        story_events,
         last,
         ..Details::default()
     }

@@ -51,8 +51,7 @@ pub(crate) struct Environment {
     /// Whether `repro` fails with the report of its first reproducing run.
     pub(crate) shows_reproduction: bool,
     pub(crate) check: Option<Check>,
-    /// The check that applies if neither the variable nor the test sets one.
-    pub(crate) usual_check: Check,
+    pub(crate) is_in_ci: bool,
     pub(crate) time_budget: Option<Duration>,
     pub(crate) out: Option<PathBuf>,
     /// Number of runs of an experiment that stay in its history.
@@ -130,7 +129,7 @@ impl Environment {
             is_strict: parse(lookup, "TUMULT_STRICT", switch)?.unwrap_or(false),
             shows_reproduction: parse(lookup, "TUMULT_SHOW", switch)?.unwrap_or(false),
             check: parse(lookup, "TUMULT_CHECK", check)?,
-            usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
+            is_in_ci: in_ci(lookup),
             time_budget: parse(lookup, "TUMULT_TIME", duration)?,
             out: lookup("TUMULT_OUT").filter(|v| !v.is_empty()).map(PathBuf::from),
             keep: parse(lookup, "TUMULT_KEEP", |v| at_least_one(v, "run to keep, for example `100`"))?
@@ -315,8 +314,8 @@ mod tests {
         let env = read(&[]).unwrap();
         assert_eq!((env.seed, env.seeds, env.shard, env.check), (None, None, Shard::WHOLE, None));
         assert_eq!(read(&[("TUMULT_SEEDS", ""), ("TUMULT_SHARD", " ")]).unwrap(), env);
-        assert_eq!(read(&[("CI", "true")]).unwrap().usual_check, Check::Sample);
-        assert_eq!(read(&[("CI", "false")]).unwrap().usual_check, Check::Light);
+        assert!(read(&[("CI", "true")]).unwrap().is_in_ci);
+        assert!(!read(&[("CI", "false")]).unwrap().is_in_ci);
     }
 
     #[test]

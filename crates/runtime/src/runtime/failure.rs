@@ -380,7 +380,7 @@ impl fmt::Display for Failure {
                 table(f, tasks)
             }
             Cause::TimeLimit { tasks } => {
-                write!(f, "time limit: {} not finished at {}", self.waiting(), self.at)?;
+                write!(f, "time limit: {} not finished at {:.3}", self.waiting(), self.at)?;
                 table(f, tasks)
             }
             Cause::NotRecovered { how, what, site } => {

@@ -6,8 +6,8 @@ use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{Course, Ending, Hold, Observation, Order, RawRequest, Script, Side, Stage, Work};
-use crate::data::{Dumps, Readers, Scope};
+use super::{Course, DIRECTOR, Ending, Hold, Observation, Order, RawRequest, Script, Side, Stage, Work};
+use crate::data::{Dumps, INSPECTOR, Scope};
 use crate::process::ProcessFunction as _;
 use crate::requests::Route;
 use tumult_base::{Effect, ProcessId, Time};
@@ -17,8 +17,6 @@ use tumult_runtime::runtime::{Cause, current, with};
 use tumult_runtime::task::spawn_in;
 use tumult_runtime::time::{sleep, timeout};
 
-/// The name of its process.
-const NAME: &str = "tumult-rival";
 /// The interval at which it looks at the two sides.
 const POLL: Duration = Duration::from_millis(2);
 /// The time for the rest of a reply, and for the work that directly follows it.
@@ -50,7 +48,7 @@ impl Director {
         stage.set_hold(script.hold(), true);
         let director = Self { stage: Rc::clone(stage), script, course: Course::default() };
         director.hold_client(true);
-        stage.extras.start(NAME, director.run().into_factory(drop));
+        stage.extras.start(DIRECTOR, director.run().into_factory(drop));
     }
 
     /// Keeps the reply from the client of the held request, which could otherwise end the run.
@@ -219,7 +217,7 @@ impl Director {
         let extras = &self.stage.extras;
         let mut dumps = extras.readers.read_disks(current(), |_| true, Scope::Rows);
         let Some((program, result)) = extras.readers.program(|_| true, Scope::Rows) else { return dumps };
-        extras.start(Readers::PROCESS, program);
+        extras.start(INSPECTOR, program);
         // The time limit of the run ends this loop.
         loop {
             sleep(POLL).await;

@@ -21,6 +21,9 @@ pub use script::{Hold, Order, Party, RawRequest, Script, Side, Work};
 pub(crate) use stage::Stage;
 use tumult_base::{Time, VecSet};
 
+/// The name of the process that follows the script, and sends the request of a rival.
+pub const DIRECTOR: &str = "tumult-rival";
+
 /// The settings of a run that belongs to a race.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Staging {
@@ -54,8 +57,8 @@ pub struct Record {
     pub course: Option<Course>,
     /// The state after the race, if the script ends the run with that.
     pub observation: Option<Observation>,
-    /// The lines for a report, which the search adds.
-    pub explanation: Vec<String>,
+    /// The script that the run has followed. The search adds it for the report.
+    pub script: Option<Script>,
 }
 
 /// The properties of a test that only the command sets.

@@ -120,6 +120,20 @@ impl Script {
         }
     }
 
+    /// Names both sides.
+    pub fn describe_pair(&self) -> String {
+        format!("{} and {}", self.party(Side::Held).words, self.describe_rival())
+    }
+
+    /// Names the rival.
+    pub fn describe_rival(&self) -> &str {
+        match self.party(Side::Rival) {
+            rival if matches!(rival.work, Work::Start { .. }) => "a second instance",
+            _ if self.is_symmetric() => "its copy",
+            rival => &rival.words,
+        }
+    }
+
     /// Returns the index of the exchange at which the run departs from the undisturbed one, and its held part.
     pub const fn hold(&self) -> (usize, Hold) {
         match self.order {

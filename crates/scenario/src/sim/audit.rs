@@ -187,12 +187,9 @@ impl Sim {
         let mut budgets = self.profiles().map(|profile| self.complete(profile).budget).chain(self.complete_budget());
         let is_over_budget = budgets.any(|budget| self.excess_over(&budget).is_some());
         let down = self.processes().into_iter().filter_map(|it| Some((it.0, self.why_down(it, faults)?))).collect();
-        let (world, executables) = (self.run.world.borrow(), self.run.executables.borrow());
-        let clients =
-            world.processes.iter().filter(|(id, it)| it.is_client || executables.incidents.requesters.contains(id));
+        let world = self.run.world.borrow();
         let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
         Observations {
-            clients: clients.map(|(id, _)| id.0).collect(),
             surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),
             dependencies: self.dependencies().into_iter().collect(),
             tolerance: self.tolerance(),
@@ -205,6 +202,7 @@ impl Sim {
             settled_from: self.audit.settled_from,
             samples,
             findings: vec![],
+            item: None,
         }
     }
 

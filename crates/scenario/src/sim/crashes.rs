@@ -49,6 +49,17 @@ impl Sim {
         faults.iter().rfind(explains).map(|outcome| outcome.fault.what.kind())
     }
 
+    /// Returns whether a server has ended although no fault has stopped it, damaged its data or taken its resources.
+    fn is_needless(&self, death: &Death, faults: &[Outcome]) -> bool {
+        let name = self.name(death.process);
+        let can_end_it = |outcome: &Outcome| {
+            outcome.injected_at.is_some_and(|at| at <= death.at)
+                && outcome.fault.what.processes().contains(&&name)
+                && !matches!(outcome.fault.what.kind().category(), Category::Network | Category::State)
+        };
+        !death.is_of_child && !faults.iter().any(can_end_it)
+    }
+
     /// Describes a crash without an excuse.
     fn describe_crash(&self, death: &Death, faults: &[Outcome]) -> String {
         self.failed_start(death, faults).unwrap_or_else(|| unexplained(&death.what))
@@ -97,6 +108,11 @@ impl Sim {
         let quiet_exits = self.quiet_exits().into_iter().filter(|it| self.excuse(it, faults).is_none());
         for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
+                Some(kind) if self.config.search.audit.is_some() && self.is_needless(death, faults) => {
+                    ledger.miss(Obligation::Server, what, &|| {
+                        format!("{what} after `{kind}`, a fault that it could survive")
+                    });
+                }
                 Some(kind) => ledger.meet(Obligation::ExcusedCrashes, &format!("{what} after `{kind}`"), 1),
                 None if death.is_of_child && incidents.requesters.contains(&death.process) => {
                     ledger.meet(Obligation::ExcusedCrashes, what, 1);

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::{Process, Sim};
-use crate::data::{Dumps, Readers, Scope};
+use crate::data::{Dumps, INSPECTOR, Readers, Scope};
 use crate::races::{Record, Stage};
 use tumult_base::Time;
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -51,7 +51,7 @@ impl Sim {
     pub(super) fn read_data(&mut self, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
         let mut dumps = self.extras.readers.read_disks(&self.run, &chosen, scope);
         let Some((program, result)) = self.extras.readers.program(chosen, scope) else { return dumps };
-        self.extras.start(Readers::PROCESS, program);
+        self.extras.start(INSPECTOR, program);
         self.advance(Until::Condition(&mut || result.borrow().is_some()));
         let Some(of_servers) = result.take() else { return Dumps::new() };
         dumps.extend(of_servers);

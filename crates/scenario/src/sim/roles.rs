@@ -10,6 +10,8 @@ use tumult_kernel::disk::CrashPoints;
 pub struct Roles {
     /// The processes that a fault of the plan can kill: servers that were declared before the run, and are not spared.
     pub servers: Vec<u32>,
+    /// The processes that use the system.
+    pub clients: Vec<u32>,
     /// The processes that were running at the end.
     pub running: Vec<u32>,
     /// The groups of symmetric processes.
@@ -67,6 +69,7 @@ impl Sim {
             servers: ids(&|id, client, _| {
                 !client && id.index() < self.declared_first && !self.faults.spared.contains(&id)
             }),
+            clients: ids(&|id, client, _| client || self.run.executables.borrow().incidents.requesters.contains(&id)),
             running: ids(&|_, _, alive| alive),
             symmetric: self.symmetric.clone(),
         }
@@ -91,7 +94,7 @@ mod tests {
         assert!(!sim.is_running(server), "the run has not started");
         sim.run();
         assert_eq!([server, crashed, client].map(|p| sim.is_running(p)), [true, false, false]);
-        let roles = Roles { servers: vec![0, 1], running: vec![0], symmetric: vec![vec![0, 1]] };
+        let roles = Roles { servers: vec![0, 1], clients: vec![2], running: vec![0], symmetric: vec![vec![0, 1]] };
         assert_eq!(sim.roles(), roles);
     }
 

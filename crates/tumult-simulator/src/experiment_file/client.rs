@@ -100,7 +100,7 @@ fn judge(results: &Observed<Results>, number: u64, Failed { reason, text }: &Fai
     } else if *reason == Reason::Wrong && is_first {
         // The run goes on for the journal. This event makes the report explain this moment, and not the end.
         run.world.borrow_mut().core.trace.note(now, trace::Kind::Violation, 0, 0, b"a wrong reply");
-        let text = format!("request {number} of `{name}`, at {now}: {text}");
+        let text = format!("request {number} of `{name}`, at {now:.3}: {text}");
         results.update(|results| results.read_back.wrong = Some(Finding::new(WRONG_REPLY, text, &[(number, vec![])])));
     }
 }

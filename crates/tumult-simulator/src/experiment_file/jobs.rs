@@ -98,7 +98,7 @@ impl Jobs<'_> {
         let mut found: BTreeMap<&str, (String, Vec<u64>)> = BTreeMap::new();
         for job in &again {
             let (invariant, what) = match self.count_patiently(job)? {
-                0 if accepted.contains(job) => (LOST, format!("was accepted, but has no effect at {}", time::now())),
+                0 if accepted.contains(job) => (LOST, format!("was accepted, but has no effect at {:.3}", time::now())),
                 count @ 2.. if is_exact => (DUPLICATED, format!("has taken effect {count} times")),
                 _ if overdue.contains(job) => (LATE, format!("took effect, but not `within` {within:?} after POST")),
                 _ => continue,
@@ -178,7 +178,7 @@ impl Jobs<'_> {
     fn describe(&self, numbers: &[u64], what: &str) -> String {
         let (first, others) = (numbers[0], &numbers[1..]);
         let sent = self.results.read(|all| all.ended.iter().find(|it| it.number == Some(first)).map(|it| it.begun));
-        let line = format!("job {first} of `{}`, sent at {}, {what}", self.client.name, sent.unwrap_or_default());
+        let line = format!("job {first} of `{}`, sent at {:.3}, {what}", self.client.name, sent.unwrap_or_default());
         let listed: Vec<String> = others.iter().take(LISTED_MAX).map(u64::to_string).collect();
         let more = if others.len() > LISTED_MAX { ", …" } else { "" };
         if others.is_empty() {

@@ -135,7 +135,7 @@ impl<'a> Recent<'a> {
         }
         let failure = self.0.iter().rev().find_map(|ended| {
             let request = ended.number.map_or_else(|| "the setup".to_owned(), |number| format!("request {number}"));
-            Some(format!("{request} failed at {}: {}", ended.at, ended.value.as_ref().err()?))
+            Some(format!("{request} failed at {:.3}: {}", ended.at, ended.value.as_ref().err()?))
         });
         failure.unwrap_or_default()
     }

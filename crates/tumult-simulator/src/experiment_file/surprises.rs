@@ -141,7 +141,7 @@ pub(super) fn with_crash_first(sim: &Sim, (at, mut cause): (Time, Cause)) -> (Ti
         !death.is_of_child && death.at <= at && !has_started_again && fails_run(sim, Event::Crash, &describe(death))
     };
     if let (Cause::Violation { what, .. }, Some(death)) = (&mut cause, deaths(sim).iter().find(is_down)) {
-        what.insert_str(0, &format!("{} at {}, and stayed down\nthen ", describe(death), death.at));
+        what.insert_str(0, &format!("{} at {:.3}, and stayed down\nthen ", describe(death), death.at));
     }
     (at, cause)
 }

@@ -10,6 +10,7 @@ mod drawn;
 mod drawn_services;
 mod dumps;
 mod effects;
+mod explanations;
 mod failed_starts;
 mod failure_modes;
 mod first_pass;
@@ -83,7 +84,8 @@ fn run_in(folder: PathBuf, name: &str, variables: &[(&str, &str)]) -> Ran {
 fn command(folder: &Path, name: &str, variables: &[(&str, &str)]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
     command.args(["run", name]).current_dir(folder).env("TUMULT_OUT", "out").env("TUMULT_EXPLAIN", "off");
-    command.env_remove("TUMULT_SEEDS").envs(variables.iter().copied());
+    // In CI, each line REPLAY has a whole token.
+    command.env("CI", "true").env_remove("TUMULT_SEEDS").envs(variables.iter().copied());
     command
 }
 

@@ -63,7 +63,12 @@ def handle(method: str, session: str, name: str, text: str) -> tuple[int, str]:
         save(f"{name}.taken", "")
     if method == "PUT" and "clears" in OPTIONS:
         save(name, "")
+    if "hot-journal" in OPTIONS:
+        open("journal", "w").close()
+        sync(".")
     save(name, text)
+    if "hot-journal" in OPTIONS:
+        os.remove("journal")
     if "counts" in OPTIONS:
         save("visits", "some")
     if "history" in OPTIONS:
@@ -86,6 +91,7 @@ if "overzealous" in OPTIONS and os.path.exists("draft") and open("draft").read()
     for name in os.listdir():
         if name.startswith("memo"):
             os.remove(name)
+assert not os.path.exists("journal"), "the journal is hot"
 if "pid-file" in OPTIONS:
     open("pid", "x").close()
 if "lease" in OPTIONS:

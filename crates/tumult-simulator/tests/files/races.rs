@@ -118,7 +118,7 @@ fn refusal_can_have_the_status_200() {
 fn log_of_a_conflict_is_only_listed() {
     for options in ["serializable audit", "serializable audit retry"] {
         let ran = search(&file("deposit", options));
-        assert!(ran.code == 0 && ran.report.contains("`jobs` has 1 row instead of 0"), "{}", ran.report);
+        assert!(ran.code == 0 && ran.report.contains("`jobs` has an additional row: `name="), "{}", ran.report);
     }
 }
 
@@ -153,7 +153,7 @@ fn client_that_waits_for_its_turn_does_not_block_a_server_with_one_thread() {
 #[test]
 fn job_that_arrives_during_a_sweep_is_lost_unless_the_worker_is_careful() {
     let with = |options| search(&(file("order/{n}", "") + &machine("'worker'", options)));
-    with("worker sweep").assert_finding(LOST_UPDATE, "`users` has");
+    with("worker sweep").assert_finding(LOST_UPDATE, "`users` lacks a row: `name=");
     with("worker sweep careful").assert_finding("", "");
 }
 
@@ -164,7 +164,7 @@ fn two_instances_start_together() {
     }
     assert_search("duty", "seed lock", "");
     let behind = search(&file("duty", "seed postpone"));
-    assert!(behind.code == 0 && behind.report.contains("`jobs` has 1 row instead of 0"), "{}", behind.report);
+    assert!(behind.code == 0 && behind.report.contains("`jobs` has an additional row: `name="), "{}", behind.report);
 }
 
 #[test]

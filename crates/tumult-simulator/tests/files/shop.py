@@ -61,6 +61,21 @@ def impatient() -> None:
         time.sleep(0.7)
 
 
+def poller() -> None:
+    db = connect()
+    while True:
+        ask(db, "GET setting")
+        time.sleep(1)
+
+
+def reconnecting_poller() -> None:
+    while True:
+        try:
+            poller()
+        except (OSError, IndexError):
+            time.sleep(1)
+
+
 def lookup() -> None:
     server, db = socket.create_server(("", 8000)), connect()
     while True:

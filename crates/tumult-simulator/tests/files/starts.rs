@@ -69,7 +69,7 @@ fn records_of_a_migration_tool_are_known_by_their_use_and_not_by_their_name() {
         "tool-log.toml",
         &changed(&logged, "CREATE TABLE starts", "CREATE TABLE log (n int); CREATE TABLE starts"),
     );
-    assert!(listed.code == 0 && listed.report.contains("`log` has 2 rows instead of 1"), "{}", listed.report);
+    assert!(listed.code == 0 && listed.report.contains("`log` has an additional row"), "{}", listed.report);
     let named = file("UPDATE prices SET cents = 100 * cents; MARK").replace("prices", "migration_prices");
     search("tool-name.toml", &named).assert_finding("`migration_prices.cents` is `50000`", "during startup");
 }

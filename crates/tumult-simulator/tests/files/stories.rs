@@ -1,4 +1,4 @@
-//! The reports about an application, `shop.py`: the story of a job, the habits that have changed, and tracebacks.
+//! The reports about an application, `shop.py`: the story of a job, that of wrong data, and tracebacks.
 
 use crate::{Ran, run, run_in};
 
@@ -29,35 +29,34 @@ fn shop_with(name: &str, worker: &str, faults: &[&str], check: &str) -> Ran {
 fn story_follows_a_job_by_its_own_id_up_to_the_lost_message() {
     let found = shop("story.toml", "worker", &["at 200ms power-loss worker for 100ms"]);
     found.assert_first_screen_has(&[
-        "POST /orders/7\n",
-        "RPUSH jobs 9\n",
-        "reply to BLMOVE jobs taken LEFT LEFT 0: \"9\"   ** lost: worker has no power **",
-        "job 6, which succeeded, continued with:",
-        "INCR shipped:6",
+        "POST /orders/7   => 202",
+        "RPUSH jobs 9 ",
+        "worker loses power",
+        "BLMOVE jobs taken LEFT LEFT 0   => \"9\"   ** its reply is lost **",
+        "-         worker -> db   INCR shipped:7",
     ]);
-    found.assert_lacks(&["shipped:9", "get shipped", "after the faults"]);
+    found.assert_lacks(&["shipped:9", "shipped:6", "get shipped", "POST /orders/8"]);
 }
 
 #[test]
 fn closest_fault_is_named_and_tried_first() {
     let faults = ["at 0s pause web for 1ms", "at 1300ms kill worker for 10ms", "at 2s kill worker for 10ms"];
     let found = shop("nearest.toml", "worker", &faults);
-    found.assert_first_screen_has(&["GET job:11", "fault t2 "]);
-    found.assert_lacks(&["fault t1 ", "fault t3 ", "** lost"]);
+    found.assert_first_screen_has(&["GET job:11", "! 4.303s  fault"]);
+    found.assert_lacks(&["3.003s  fault", "5.003s  fault", " lost **"]);
     let shrunk = run_in(found.folder, "nearest.toml", &[("TUMULT_EXPLAIN", "1ms")]);
     shrunk.assert_first_screen_has(&["1 fault of 3", "(2 replays"]);
 }
 
 #[test]
-fn machine_that_has_stopped_shows_its_habits_and_its_first_error() {
+fn machine_that_has_stopped_shows_its_missing_steps_and_its_error() {
     let found = shop("idle.toml", "idler", &["at 0s kill db for 10ms"]);
     found.assert_first_screen_has(&[
-        " CHANGED worker, after the faults:",
-        "no longer    worker -> db  BLMOVE",
-        "first error  worker prints  IndexError",
+        "** no reply **",
+        "IndexError",
         "shop.py:19)",
+        "-         worker -> db   INCR shipped:7",
     ]);
-    found.assert_lacks(&["web, after the faults"]);
 }
 
 #[test]
@@ -70,21 +69,19 @@ fn crash_is_the_headline_and_has_the_frames_of_the_script() {
 
 #[test]
 fn connection_that_is_reused_after_a_timeout_is_shown() {
+    let reused = "** on a connection that still owes a reply **";
     shop("reuse.toml", "impatient", &["at 0s pause db for 1s"]).assert_first_screen_has(&[
-        " CHANGED worker reuses a connection",
-        "no reply to  worker -> db  MULTI",
-        "then sent    worker -> db  INCR rounds",
-        "instead of   worker -> db  EXEC",
-        "new order    worker -> db  INCR rounds",
-        "new reply    db -> worker  reply to MULTI: error ERR MULTI calls can not be nested",
+        "MULTI",
+        "INCR rounds",
+        reused,
     ]);
-    shop("patient.toml", "impatient", &["at 450ms pause db for 150ms"]).assert_lacks(&["reuses", "new order"]);
+    shop("patient.toml", "impatient", &["at 450ms pause db for 150ms"]).assert_lacks(&[reused]);
 }
 
 #[test]
 fn slow_disk_is_not_blamed_for_a_short_write() {
     let found = shop("slow.toml", "worker", &["at 0s disk-slow db 1ms for 1s", "at 200ms power-loss worker for 100ms"]);
-    found.assert_first_screen_has(&["** lost: worker has no power **"]);
+    found.assert_first_screen_has(&["worker loses power", "** its reply is lost **"]);
     found.assert_lacks(&[" CAUSE "]);
 }
 
@@ -92,13 +89,7 @@ fn slow_disk_is_not_blamed_for_a_short_write() {
 fn violated_query_shows_the_request_that_has_changed_its_data() {
     let check = "[[invariants]]\nid = 'INV_001'\ntitle = 'a'\nquery.redis = 'exists shipped:7'\nmax = 0";
     let found = shop_with("writer.toml", "worker", &["at 200ms pause worker for 100ms"], check);
-    found.assert_first_screen_has(&[
-        "A?  orders -> web",
-        "POST /orders/7 ",
-        "RPUSH jobs 9",
-        "GET job:9",
-        "INCR shipped:7",
-    ]);
+    found.assert_first_screen_has(&["POST /orders/7 ", "RPUSH jobs 9", "GET job:9", "INCR shipped:7"]);
     found.assert_lacks(&["POST /orders/9 ", "INCR shipped:2"]);
 }
 

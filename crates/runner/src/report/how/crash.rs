@@ -1,6 +1,7 @@
 //! The cause of a failure in a search of crash points: the operations that were lost or have failed, the later ones that
 //! have relied on them, and the missing sync.
 
+use super::super::event::DISK;
 use super::super::packet::Packet;
 use super::RunView;
 use super::line::cut;
@@ -26,6 +27,13 @@ pub(crate) struct FileChange {
 }
 
 impl FileChange {
+    /// Describes it without its data.
+    pub(crate) fn words(&self) -> String {
+        let verb = if self.action == Action::Open { "create" } else { DISK[self.action as usize] };
+        let former = self.former.as_ref().map_or_default(|former| format!("{former} -> "));
+        format!("{verb} {former}{}", self.path)
+    }
+
     /// Returns the folder that contains the file.
     pub(crate) fn folder(&self) -> &str {
         self.path.rsplit_once('/').map_or(".", |(folder, _)| if folder.is_empty() { "/" } else { folder })

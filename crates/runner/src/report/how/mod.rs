@@ -9,7 +9,6 @@ mod slice;
 
 use super::RunView;
 use super::packet::Packet;
-#[cfg(feature = "command")]
 pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};

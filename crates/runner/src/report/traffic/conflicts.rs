@@ -3,12 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use tumult_base::{OrderBy, VecMap, VecSet};
+use tumult_base::{OrderBy, VecMap, VecSet, shortened};
 
 use super::Traffic;
 use super::message::is_value;
 use super::steps::Step;
 use super::subject::{Subject, ancestry};
+use crate::secrets::masked;
 
 /// Each piece of work is compared with this many that begin next, and with as many of those that best match the check.
 const PARTNERS: usize = 16;
@@ -84,6 +85,31 @@ impl<'a> Inquiry<'_, 'a> {
         Some(Conflict { work: work.into_iter().cloned().collect(), relations })
     }
 
+    /// Describes a conflict, and returns its decisive steps.
+    pub(super) fn heading(&self, Conflict { work, relations }: &Conflict<'_>) -> (String, Vec<usize>) {
+        const NAME_MAX: usize = 48;
+        let name = |step: usize, among: &VecSet<&str>| {
+            let name = self.steps[step].writes.iter().min_by_key(|name| !among.contains(*name));
+            name.map_or_else(|| "the data".into(), |name| format!("`{}`", shortened(&masked(name), NAME_MAX)))
+        };
+        let mut decisive: Vec<usize> = work.iter().filter_map(|work| work.writes.last().copied()).collect();
+        let written = |work: &Work<'_>| name(work.writes[work.writes.len() - 1], &self.subject.names);
+        let stale = [(1, "B", "A"), (0, "A", "B")].into_iter().find_map(|(n, late, early)| {
+            let [read, write] = self.stale_read(work.get(n)?, work.get(1 - n)?)?;
+            decisive.extend([read, write]);
+            let data = name(write, &self.steps[read].names);
+            let is_same = work[n].writes.iter().any(|own| self.steps[*own].writes == self.steps[write].writes);
+            let own = if is_same { data.clone() } else { written(&work[n]) };
+            Some(format!("{late} reads {data}, {early} changes it, and then {late} writes {own}:"))
+        });
+        let heading = stale.unwrap_or_else(|| match relations[..] {
+            [] => format!("the write to {} that best matches the check:", written(&work[0])),
+            [.., Relation::Overlap] => format!("A and B overlap, and both write {}:", written(&work[0])),
+            _ => format!("A writes {}, and B writes it again:", written(&work[0])),
+        });
+        (heading, decisive)
+    }
+
     /// Returns the work that has written anything between the start-up and the end of the check, in its order.
     fn all_work(&self) -> Vec<Work<'a>> {
         let (messages, check) = (&self.traffic.messages, &self.steps[self.subject.check]);
@@ -112,7 +138,7 @@ impl<'a> Inquiry<'_, 'a> {
         let matches = self.of(&writes).flat_map(|step| &step.values).filter(|(value, _)| values.contains(*value));
         let last = self.of(&steps).map(|step| step.reply.unwrap_or(step.request)).max().unwrap_or(0);
         let period = messages[self.steps[steps[0]].request].at..=messages[last].at;
-        let is_cut = |step: &Step<'_>| messages[step.reply.unwrap_or(step.request)].is_lost();
+        let is_cut = |step: &Step<'_>| messages[step.reply.unwrap_or(step.request)].link.is_lost;
         let mut faults = self.traffic.run.faults.iter().filter_map(|fault| fault.injected_at);
         let matches = matches.map(|(value, count)| (*value, UNIQUE / count)).collect();
         let is_named = self.of(&writes).flat_map(Step::rare).any(|value| values.contains(value));
@@ -125,9 +151,8 @@ impl<'a> Inquiry<'_, 'a> {
             return !step.writes.is_disjoint(&self.subject.names);
         }
         // The check reads a view or a summary, or the writes hide in functions.
-        let link = self.traffic.messages[step.request].link.as_ref();
         let may_write = !step.writes.is_empty() || step.is_sql() && step.names.is_empty() && !step.values.is_empty();
-        may_write && link.is_some_and(|link| self.subject.servers.contains(&link.to))
+        may_write && self.subject.servers.contains(&self.traffic.messages[step.request].link.to)
     }
 
     fn relations(&self, one: &Work<'_>, other: &Work<'_>) -> Vec<Relation> {
@@ -149,15 +174,15 @@ impl<'a> Inquiry<'_, 'a> {
     }
 
     /// Returns a read of some work, and a write of the `other` that is committed between that and its own write.
-    pub(super) fn stale_read(&self, work: &Work<'_>, other: &Work<'_>) -> Option<[usize; 2]> {
+    fn stale_read(&self, work: &Work<'_>, other: &Work<'_>) -> Option<[usize; 2]> {
         let (messages, own) = (&self.traffic.messages, *work.writes.last()?);
         let outdates = |write: &Step<'_>, read: &Step<'_>| {
             let (commit, Some(answer)) = (&self.steps[write.last], read.reply.map(|n| &messages[n])) else {
                 return false;
             };
             // A read that has waited for a lock can be answered just before the commit is.
-            let is_earlier = answer.at < messages[self.end(write)].at
-                || Some(answer.event) < messages[commit.request].link.as_ref().and_then(|link| link.end);
+            let is_earlier =
+                answer.at < messages[self.end(write)].at || Some(answer.event) < messages[commit.request].link.end;
             is_earlier && !write.writes.is_disjoint(&read.names)
         };
         let reads = work.steps.iter().copied().filter(|n| *n < own && self.steps[*n].is_read());

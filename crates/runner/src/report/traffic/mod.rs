@@ -1,42 +1,42 @@
-//! Explains a failure by the messages between the machines of an application, and by their output.
+//! Finds the [`Story`] of a run in the messages between its machines, in their files and in their output.
 //!
-//! - `read` takes each `message` from a recording. `steps` are their calls, and `origins` finds the request that caused each.
-//! - `follow` finds the messages of each request, and `story` compares a failed request with a good one.
-//! - For wrong data, `subject` finds what the check has read, `conflicts` the work that has written it, and `writers` shows
-//!   that. Both kinds of story consist of `rows`.
-//! - `changes`, `reuse` and `novelties` compare the traffic before and after the faults.
+//! 1. `read` takes each `message` from a recording. `steps` are their calls, and `origins` finds the work that has made each.
+//! 2. `acts` lists them with the `local` events of their machines.
+//! 3. The `plot` says which work matters. It is the disturbed one, or the `subject` of a check with its `conflicts`. `follow` adds
+//!    the work that belongs to the same operation.
+//! 4. `compare` matches its acts with those of the good run, and `choose` keeps the few that explain the difference.
+//! 5. `words` describes them, and `patterns` recognizes the known causes.
 //!
-//! *Must never* name an application or a library.
+//! *Must never* decide by the name of an application or of a library.
 
-mod changes;
+mod acts;
+mod choose;
+mod compare;
 mod conflicts;
 mod follow;
+mod local;
 mod message;
-mod novelties;
 mod origins;
+mod patterns;
+mod plot;
 mod read;
-mod reuse;
-mod rows;
 mod steps;
-mod story;
 mod subject;
-mod writers;
+mod words;
 
 use std::time::Duration;
 
 use super::RunView;
+use super::story::Story;
 use message::Message;
-pub(crate) use story::Story;
-use tumult_base::Time;
+use tumult_scenario::fault::Outcome;
 use tumult_scenario::requests::DECODERS;
 use tumult_scenario::sim::RunOutcome;
 
-/// A message is the direct consequence of another one within this time.
-const REACTION_MAX: Duration = Duration::from_millis(20);
 /// A delay is unusual if it exceeds the expected one by this time.
 const SLACK: Duration = Duration::from_secs(1);
 
-/// The messages and the lines of output of a run, in their order.
+/// The messages of a run, in their order.
 pub(crate) struct Traffic<'a> {
     run: &'a RunOutcome,
     view: RunView<'a>,
@@ -44,54 +44,44 @@ pub(crate) struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    /// Returns `None` unless the run is recorded, and has executables or decoders.
+    /// Returns `None` unless the run is recorded, and has requests that executables, decoders or a search know.
     pub(crate) fn of(run: &'a RunOutcome) -> Option<Self> {
-        // The constant lets other builds generate no code for this module.
-        if !cfg!(feature = "protocols") || run.executables.launched.is_empty() && DECODERS.is_empty() {
+        if run.executables.launched.is_empty() && DECODERS.is_empty() && run.listing.exchanges.is_empty() {
             return None;
         }
         let view = RunView { recording: run.recording.as_ref()?, names: &run.process_names };
-        Some(Self { run, view, messages: read::messages(view) })
+        Some(Self { run, view, messages: read::messages(view) }).filter(|traffic| !traffic.messages.is_empty())
     }
 
-    /// Returns whether only executables send and receive a message, and no check or workload.
-    fn is_inner(&self, message: &Message) -> bool {
-        let launched = &self.run.executables.launched;
-        launched.contains(&message.from) && message.link.as_ref().is_none_or(|link| launched.contains(&link.to))
+    /// Returns the story and its events. `good_run` is called only if there is an operation to compare.
+    pub(crate) fn story<R: AsRef<RunOutcome>>(
+        &self,
+        good_run: impl FnOnce() -> Option<R>,
+    ) -> Option<(Story, Vec<usize>)> {
+        let (steps, stopped) = (self.steps(), self.stopped());
+        let acts = self.acts(&steps, &stopped);
+        let plot = self.plot(&steps, &acts)?;
+        let good_run = plot.has_reference().then(good_run).flatten();
+        let good = good_run.as_ref().and_then(|run| Traffic::of(run.as_ref()));
+        let good_acts = good.as_ref().map(|good| good.acts(&good.steps(), &stopped));
+        let (ours, theirs) = plot.operations(&acts, good.as_ref().zip(good_acts.as_deref()));
+        let pairs = compare::pairs(&ours, theirs.as_deref());
+        let chosen = choose::decisive(&plot, &pairs);
+        let events = chosen.iter().filter_map(|pair| pair.ours).flat_map(|act| &act.events).copied();
+        let events = events.chain(plot.faults.iter().flat_map(|fault| self.events_of(fault))).collect();
+        let story = Story {
+            heading: plot.heading.clone(),
+            reference: theirs.is_some().then(|| self.describe_reference().into()),
+            steps: self.describe(&plot, &chosen, good.as_ref()),
+            pattern: patterns::pattern(&plot, &pairs),
+            setting: patterns::setting(&pairs),
+        };
+        Some((story, events))
     }
 
-    /// Returns the time at which a message has arrived, or else was first lost.
-    fn arrival(&self, message: &Message) -> Option<Time> {
-        Some(self.view.recording.get(message.link.as_ref()?.end?)?.at)
+    /// Returns the injected faults, beginning with those that are closest to the operation that the failure names.
+    pub(crate) fn likeliest_faults(&self) -> Vec<&'a Outcome> {
+        let acts = self.acts(&self.steps(), &[]);
+        self.faults_near(&follow::operation(&acts, &self.harmed(&acts), &follow::common_values(&acts)))
     }
-
-    /// Returns the sender and the receiver of a message, as in `web -> db`.
-    fn route(&self, message: &Message) -> String {
-        let from = self.view.name(message.from);
-        message
-            .link
-            .as_ref()
-            .map_or_else(|| format!("{from} prints"), |it| format!("{from} -> {}", self.view.name(it.to)))
-    }
-
-    /// Returns the parts of a message that have these values. A reply also names its request.
-    fn words(&self, message: &Message, values: &[&str]) -> String {
-        const REQUEST_MAX: usize = 48;
-        match message.request().map(|n| &self.messages[n]) {
-            Some(request) => {
-                format!(
-                    "reply to {}: {}",
-                    tumult_base::shortened(request.main_part(), REQUEST_MAX),
-                    message.excerpt(values)
-                )
-            }
-            None => message.excerpt(values),
-        }
-    }
-}
-
-/// Formats a time with this number of decimals.
-fn seconds(at: Time, decimals: u32) -> String {
-    let since = at.since_start();
-    format!("{}.{:02$}s", since.as_secs(), since.subsec_nanos() / 10_u32.pow(9 - decimals), decimals as usize)
 }

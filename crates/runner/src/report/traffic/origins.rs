@@ -23,7 +23,7 @@ const SEGMENTS_MAX: usize = 8;
 const ROWS_MAX: usize = 4;
 /// The weights of the signs that a transaction continues some work. That work waits for nothing else, the sending thread has
 /// read its last input, and has done so just now. It has not made such a transaction yet. The transaction has a value of its
-/// request, or of its latest step.
+/// request, or of its latest transaction.
 const IS_IDLE: u32 = 4;
 const SAME_THREAD: u32 = 5;
 const IS_PROMPT: u32 = 3;
@@ -83,9 +83,9 @@ impl Traffic<'_> {
             for n in members {
                 steps[*n].origin = origin;
             }
-            if let Some(link) = message.link.as_ref().filter(|link| !link.is_lost) {
+            if !message.link.is_lost {
                 let request = Open { start: first, latest: None, kinds: VecSet::new(), is_guess: false };
-                machines.get_or_default(link.to).requests.push(request);
+                machines.get_or_default(message.link.to).requests.push(request);
             }
         }
     }
@@ -154,13 +154,15 @@ impl<'a> Question<'_, 'a> {
         let is_piped = is_new && latest.is_some_and(|it| it.request == self.steps[self.first].request);
         let input = self.input(work).filter(|input| self.has_arrived(*input));
         let delay = input.into_iter().chain([start.request]).find_map(|message| self.time_since_read(message));
+        let steps = latest.into_iter().flat_map(|last| self.steps[last.first..=last.last].iter().rev().take(OPEN_MAX));
+        let mut transaction = steps.filter(|step| latest.is_some_and(|last| step.first == last.first));
         let signs = [
             (IS_IDLE, is_piped || input.is_some() || self.input(work).is_none()),
             (SAME_THREAD, is_piped || delay.is_some()),
             (IS_PROMPT, is_piped || delay.is_some_and(|delay| delay < PROMPT)),
             (NEW_KIND, is_new),
             (VALUE_OF_REQUEST, self.has_any(start.varying())),
-            (VALUE_OF_STEP, latest.is_some_and(|it| self.has_any(it.varying().chain(it.returned(ROWS_MAX))))),
+            (VALUE_OF_STEP, transaction.any(|step| self.has_any(step.varying().chain(step.returned(ROWS_MAX))))),
         ];
         signs.iter().filter(|(_, holds)| *holds).map(|(weight, _)| weight).sum()
     }
@@ -199,7 +201,7 @@ impl<'a> Question<'_, 'a> {
 
     /// Returns the event at which a message has arrived, or was lost.
     fn arrival(&self, message: usize) -> Option<usize> {
-        self.traffic.messages[message].link.as_ref()?.end
+        self.traffic.messages[message].link.end
     }
 
     fn has_arrived(&self, message: usize) -> bool {
@@ -210,19 +212,4 @@ impl<'a> Question<'_, 'a> {
 /// Returns the number in a name such as `user7`, or else the whole value.
 fn number(value: &str) -> &str {
     Some(value.trim_start_matches(char::is_alphabetic)).filter(|rest| !rest.is_empty()).unwrap_or(value)
-}
-
-/// Returns the write that has probably queued the job of a `round`: it has changed what one of these steps reads, with most of
-/// the values that the step gets back.
-pub(super) fn source(round: &[usize], steps: &[Step<'_>]) -> Option<usize> {
-    round.iter().filter(|n| steps[**n].origin.parent.is_none()).find_map(|n| {
-        let fetch = &steps[*n];
-        let job: VecSet<&str> = fetch.returned(1).filter(|word| tumult_base::is_value(word)).collect();
-        let shared = |write: &Step<'_>| write.rare().filter(|value| job.contains(value)).count();
-        let is_source = |write: &Step<'_>| {
-            write.origin.parent.is_some() && !write.writes.is_disjoint(&fetch.names) && shared(write) > 0
-        };
-        let earlier = (0..steps.len()).take_while(|write| Some(steps[*write].request) < fetch.reply);
-        earlier.filter(|write| is_source(&steps[*write])).max_by_key(|write| shared(&steps[*write]))
-    })
 }

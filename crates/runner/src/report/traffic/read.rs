@@ -1,15 +1,14 @@
-//! Turns the segments and the output of a recording into messages.
+//! Turns the segments of a recording into messages.
 
 use std::time::Duration;
 
-use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, Part, fixed_words};
+use super::message::{Link, Message, Part};
 use crate::protocols::{Connection, connections};
 use crate::report::RunView;
 use crate::report::words::payload;
-use tumult_base::{OrderBy, VecMap, without_colours};
-use tumult_kernel::trace::{Effects, Kind, Record, Recording};
+use tumult_base::{OrderBy, VecMap};
+use tumult_kernel::trace::{Effects, Kind, Record, Recording, RecordingInternals as _};
 use tumult_kernel::world::ProcessEvent::{AskedToEnd, Paused, Resumed, Signalled};
-use tumult_runtime::runtime::tracebacks;
 use tumult_scenario::requests::Pairing;
 
 /// Segments in one direction form one message if they follow each other within this time.
@@ -17,41 +16,30 @@ const BURST: Duration = Duration::from_micros(200);
 /// Number of later segments among which the retransmission of a lost one is looked for.
 const RETRANSMITTED_WITHIN: usize = 10_000;
 
-/// Returns the messages between machines and the lines of output, in their order.
+/// Returns the messages between machines, in their order.
 pub(super) fn messages(view: RunView<'_>) -> Vec<Message> {
-    let (mut all, fates) = (output(view.recording), Fates::new(view.recording));
+    let (mut all, fates) = (vec![], Fates::new(view.recording));
     for (number, connection) in connections(view.recording) {
         all.extend(of_connection(view.recording, &fates, number, &connection));
     }
     all.order_by(|message| message.event);
     pair(&mut all);
-    let role = |process: u32| view.name(process).trim_end_matches(|c: char| c.is_ascii_digit());
-    for n in 0..all.len() {
-        let message = &all[n];
-        let text = message.error().unwrap_or_else(|| all[message.request().unwrap_or(n)].main_part());
-        let count = if message.link.is_some() { KIND_WORDS } else { KIND_WORDS_OF_OUTPUT };
-        let fixed = fixed_words(text).take(count);
-        let ends = [role(message.from), message.link.as_ref().map_or("", |it| role(it.to))];
-        all[n].kind = ends.into_iter().chain(fixed).collect::<Vec<_>>().join(" ");
-    }
     all
 }
 
-/// Gives each request its first reply, and each reply the first request that it answers.
+/// Gives each request its first reply.
 fn pair(all: &mut [Message]) {
     let mut pairings: VecMap<u64, Pairing> = VecMap::new();
     for n in 0..all.len() {
-        let Some(link) = &all[n].link else { continue };
+        let link = &all[n].link;
         let pairing = pairings.get_or_default(link.connection);
         if link.is_from_client {
             pairing.add(n, &all[n].parts);
             continue;
         }
         let answered = all[n].parts.iter().filter_map(|part| pairing.request_of(part));
-        for request in answered.filter(|request| all[*request].reply().is_none()).collect::<Vec<_>>() {
-            for (one, other) in [(n, request), (request, n)] {
-                all[one].link.as_mut().expect("both have a connection").partner.get_or_insert(other);
-            }
+        for request in answered.collect::<Vec<_>>() {
+            all[request].link.reply.get_or_insert(n);
         }
     }
 }
@@ -121,24 +109,23 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
                 .filter(|(_, again)| again.contains(&new.start))
                 .map(|(send, _)| *send);
             let (end, is_lost) = fates.of(attempts, opened);
-            let link =
-                Link { to: r.a_low(), connection: number, is_from_client, is_decoded, partner: None, end, is_lost };
+            let (to, port) = (r.a_low(), recording.header(*event).map_or(0, |header| header.ports[1]));
+            let link = Link { to, port, connection: number, is_from_client, is_decoded, reply: None, end, is_lost };
             segments.push(Message {
                 event: *event,
                 at: r.at,
                 from: r.a_high(),
-                link: Some(link),
+                link,
                 sends: vec![*event; parts.len()],
                 segments: vec![*event],
                 parts,
-                place: None,
-                kind: String::new(),
             });
         }
     }
     segments.order_by(|message| message.event);
     segments.dedup_by(|next, first| {
-        let continues = (next.from, next.is_lost()) == (first.from, first.is_lost()) && next.at <= first.at + BURST;
+        let continues =
+            (next.from, next.link.is_lost) == (first.from, first.link.is_lost) && next.at <= first.at + BURST;
         if continues {
             first.parts.append(&mut next.parts);
             first.sends.append(&mut next.sends);
@@ -147,32 +134,4 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
         continues
     });
     segments
-}
-
-fn output(recording: &Recording) -> Vec<Message> {
-    let mut machines: VecMap<u32, Vec<_>> = VecMap::new();
-    for (event, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Output && !r.bytes.is_empty()) {
-        machines.get_or_default(r.a_high()).push((event, r.at, without_colours(&String::from_utf8_lossy(r.bytes))));
-    }
-    let mut all = vec![];
-    for (from, lines) in machines {
-        for printed in tracebacks::fold(lines.iter().map(|(.., text)| &**text)) {
-            let ((event, at, _), parts) = (
-                &lines[printed.index],
-                vec![Part { text: printed.text.trim().replace(char::is_control, " "), ..Part::default() }],
-            );
-            all.push(Message {
-                event: *event,
-                at: *at,
-                from,
-                link: None,
-                sends: vec![],
-                segments: vec![],
-                parts,
-                place: printed.place(),
-                kind: String::new(),
-            });
-        }
-    }
-    all
 }

@@ -131,16 +131,20 @@ impl Traffic<'_> {
     }
 
     /// Returns the transactions, and one for each other request.
-    fn transactions(&self) -> Vec<Transaction<'_, Option<u64>>> {
-        fn sides(message: &Message) -> (Option<u64>, [&[Part]; 2]) {
-            (message.connection(), if message.is_request() { [&message.parts, &[]] } else { [&[], &message.parts] })
+    fn transactions(&self) -> Vec<Transaction<'_, u64>> {
+        fn sides(message: &Message) -> (u64, [&[Part]; 2]) {
+            (
+                message.link.connection,
+                if message.link.is_from_client { [&message.parts, &[]] } else { [&[], &message.parts] },
+            )
         }
         let mut all = transactions_of(self.messages.iter().map(sides));
         for (n, message) in self.messages.iter().enumerate() {
-            if message.is_request() && message.parts.iter().all(|part| part.call.is_none()) {
+            if message.link.is_from_client && message.parts.iter().all(|part| part.call.is_none()) {
                 let request = message.parts.iter().collect();
-                let call = Call { number: 0, exchanges: [n; 2], answered_in: message.reply(), request, reply: vec![] };
-                all.push(Transaction { connection: message.connection(), calls: vec![call] });
+                let call =
+                    Call { number: 0, exchanges: [n; 2], answered_in: message.link.reply, request, reply: vec![] };
+                all.push(Transaction { connection: message.link.connection, calls: vec![call] });
             }
         }
         all

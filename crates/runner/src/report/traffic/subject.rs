@@ -2,9 +2,9 @@
 
 use super::steps::Step;
 use super::{SLACK, Traffic};
-use tumult_base::VecSet;
+use tumult_base::{Time, VecSet};
 use tumult_kernel::trace::Kind;
-use tumult_runtime::runtime::requests::Requests;
+use tumult_runtime::runtime::requests::{Request, Requests};
 use tumult_runtime::runtime::{Cause, FailureInternals as _};
 
 /// The wrong data. All numbers are indexes of steps.
@@ -39,7 +39,7 @@ impl Traffic<'_> {
         Some(Subject {
             check,
             names: work().flat_map(|step| &step.names).copied().collect(),
-            servers: work().filter_map(|step| Some(self.messages[step.request].link.as_ref()?.to)).collect(),
+            servers: work().map(|step| self.messages[step.request].link.to).collect(),
             values: work().flat_map(|step| step.values.keys().copied().chain(step.returned(1))).collect(),
             anchor: named.or_else(|| writes.then_some(check)).map(|n| steps[n].origin.root),
             since: steps[..check].iter().rposition(differs).unwrap_or(0),
@@ -48,19 +48,19 @@ impl Traffic<'_> {
 
     /// Returns the last step that reads the failed request back, and that request.
     fn read_back(&self, requests: &Requests, steps: &[Step<'_>]) -> Option<(usize, usize)> {
-        let (connections, message) = (self.connections_of(requests), |n: &usize| &self.messages[steps[*n].request]);
-        let owner = |n: &usize| connections.get(&message(n).connection()?).copied();
+        let message = |n: &usize| &self.messages[steps[*n].request];
         let own = || (0..steps.len()).filter(|n| message(n).from == requests.client && steps[*n].kind().is_some());
-        let failed = own().rfind(|n| owner(n) == Some(requests.failed))?;
+        let is_within = |request: &Request, n: &usize| (request.begun..=request.ended).contains(&message(n).at);
+        let failed = own().find(|n| is_within(&requests.all[requests.failed], n))?;
         let values: VecSet<&str> = steps[failed].rare().chain(steps[failed].returned(1)).collect();
         let names_it = |n: &usize| steps[*n].varying().any(|value| values.contains(value));
-        Some((own().filter(|n| owner(n).is_none()).max_by_key(names_it)?, failed))
+        Some((own().filter(|n| steps[*n].writes.is_empty() && *n > failed).max_by_key(names_it)?, failed))
     }
 
-    /// Returns the step whose answer has probably made a process fail, or report a violation.
-    fn last_answer(&self, steps: &[Step<'_>]) -> Option<usize> {
+    /// Returns the process that has failed, or has reported a violation, and the time of that.
+    pub(super) fn checker(&self) -> Option<(u32, Time)> {
         let (recording, failure) = (self.view.recording, self.run.failure.as_ref().filter(|it| !it.is_hang())?);
-        let (process, at) = match recording.iter().enumerate().find(|(_, r)| r.kind == Kind::Violation) {
+        Some(match recording.iter().enumerate().find(|(_, r)| r.kind == Kind::Violation) {
             Some((event, violation)) => {
                 // The violation of a history has its own operations.
                 let cause = recording.cause(event).and_then(|cause| recording.get(cause));
@@ -70,7 +70,12 @@ impl Traffic<'_> {
                 (update.filter(|_| cause.is_none_or(|it| it.kind != Kind::Note))?.a_low(), violation.at)
             }
             None => (self.view.names.iter().position(|it| Some(it) == failure.process.as_ref())? as u32, failure.at),
-        };
+        })
+    }
+
+    /// Returns the step whose answer has probably made that process fail.
+    fn last_answer(&self, steps: &[Step<'_>]) -> Option<usize> {
+        let ((process, at), failure) = (self.checker()?, self.run.failure.as_ref()?);
         // After a failed assertion, a test still cleans up.
         let may_write = matches!(failure.cause, Cause::Violation { .. });
         let is_work = |step: &Step<'_>| step.is_read() || may_write && step.kind().is_some();

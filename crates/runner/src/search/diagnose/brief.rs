@@ -36,7 +36,7 @@ impl Diagnosis<'_> {
             plan: describe_faults(&run.faults),
             located: run.failure.clone(),
             race: describe_race(&case.config, &run),
-            ..describe_causes(&case.config, &run, &run, failure, vec![])
+            ..describe_causes(&case.config, &run, &run, failure, vec![], &|| self.good_run(&case.config, &run))
         };
         let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
         let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };

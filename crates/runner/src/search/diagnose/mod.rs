@@ -3,6 +3,7 @@
 mod brief;
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::artifacts;
@@ -124,7 +125,7 @@ impl Diagnosis<'_> {
             let failure = Failure { cause, ..failure.clone() };
             let details = Details {
                 plan: describe_faults(&recorded.faults),
-                ..describe_causes(&case.config, &recorded, &recorded, &failure, vec![])
+                ..describe_causes(&case.config, &recorded, &recorded, &failure, vec![], &|| None)
             };
             let is_mistake = matches!(failure.cause, Cause::Setup { .. });
             let sound = if is_mistake { "not replayed: the test cannot run" } else { "no: the run does not replay" };
@@ -233,8 +234,18 @@ impl Diagnosis<'_> {
         }
         let same = |found: &Failure| found.signature() == failure.signature();
         let located = located.as_ref().unwrap_or(recorded);
-        let details = describe_causes(config, recorded, located, failure, describe_race(config, located));
+        let good_run = || failure.is_reproducible().then(|| self.good_run(config, located))?;
+        let details = describe_causes(config, recorded, located, failure, describe_race(config, located), &good_run);
         Details { located: hangs.filter(same), ..details }
+    }
+
+    fn good_run(&self, config: &SimConfig, failing: &RunOutcome) -> Option<Arc<RunOutcome>> {
+        let runner = self.determinism.runner;
+        runner.judge.as_ref()?.good_run(
+            runner,
+            &SimConfig { log: self.logs.active_filter(), ..config.clone() },
+            failing,
+        )
     }
 
     /// Finds the suspect lines. The comparison has its own time limit, because its runs are slower.

@@ -4,9 +4,9 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::Finding;
 use super::checks::{CHECKS, DUPLICATED, LOST_EFFECT, NO_RECOVERY, WRONG_EFFECT};
-use super::{Finding, Part, Stop};
-use tumult_scenario::fault::FaultKind;
+use crate::story::Pattern;
 
 /// A failure mode of the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -22,23 +22,28 @@ pub struct Precedent {
 }
 
 impl Finding {
-    /// Returns the failure mode with the same harm and the same kind of trigger, if the catalogue has one.
+    /// Returns the failure mode of the catalogue that has the same harm, if its story shows the cause of that one.
     pub fn precedent(&self) -> Option<Precedent> {
-        // With several faults, the cause is unknown.
-        let (id, name, guard) = match (*CHECKS.get(self.harm())?, self.part, self.key.stop, self.fault?) {
-            (LOST_EFFECT, _, Stop::PowerLoss, _) | (WRONG_EFFECT, Part::CrashPoints, Stop::PowerLoss, _) => {
+        let (id, name, guard) = match (*CHECKS.get(self.harm())?, self.comparison.as_ref()?.pattern?) {
+            (LOST_EFFECT | WRONG_EFFECT, Pattern::UnsyncedAcknowledgement) => {
                 ("FM_101", "unsynced acknowledgement", "Sync before the acknowledgement")
             }
-            (NO_RECOVERY, Part::CrashPoints, ..) => ("FM_002", "partial write", "Checksummed, atomic log records"),
-            (DUPLICATED, .., FaultKind::Pause) => ("FM_011", "zombie worker", "Fencing"),
-            (DUPLICATED, Part::Requests, ..) => ("FM_001", "retry duplication", "Idempotent commit"),
-            (NO_RECOVERY, .., FaultKind::Surge) => {
+            (NO_RECOVERY, Pattern::TornWrite) => ("FM_002", "partial write", "Checksummed, atomic log records"),
+            (DUPLICATED, Pattern::LateWrite) => ("FM_011", "zombie worker", "Fencing"),
+            (DUPLICATED, Pattern::RepeatedWrite) => ("FM_001", "retry duplication", "Idempotent commit"),
+            (NO_RECOVERY, Pattern::Backlog) => {
                 ("FM_009", "backpressure collapse", "Admission control, deadlines that go with jobs")
             }
             _ => return None,
         };
         let spec = format!("failure_modes/src/{}_{}/spec.md", id.to_lowercase(), name.replace(' ', "_"));
         Some(Precedent { id, name, guard, spec })
+    }
+
+    /// Returns the change that prevents it, if its story shows one: a setting of a store, or else the guard of its precedent.
+    pub(super) fn guard(&self) -> Option<String> {
+        let precedent = self.precedent()?;
+        Some(self.comparison.as_ref()?.setting.clone().unwrap_or_else(|| precedent.to_string()))
     }
 }
 

@@ -1,11 +1,12 @@
 //! [`Findings`]: the result of `search = "auto"`, as data.
 //!
-//! `text` lists it for a terminal and `page` for a browser, ordered by `harm` and with the guards that the `catalogue`
+//! `text` lists it for a terminal and `page` for a browser, with a `diagram` of each, ordered by `harm` and with the guards that the `catalogue`
 //! suggests. `publish` ends a search with both. `known` has the findings for which a search no longer fails, some of them as
 //! open failure `modes`. They are recognized by their `key`, and `checks` has the IDs and the titles of the built-in ones.
 
 mod catalogue;
 pub mod checks;
+mod diagram;
 mod harm;
 mod key;
 mod known;
@@ -16,6 +17,7 @@ mod text;
 
 use serde::{Deserialize, Serialize};
 
+use crate::story::Story;
 pub use catalogue::Precedent;
 pub use key::{FaultClass, Key};
 pub(super) use known::EXTENSION;
@@ -142,8 +144,11 @@ pub struct Finding {
     pub trigger: Vec<String>,
     /// Their kind, if there is exactly one fault.
     pub fault: Option<FaultKind>,
-    /// The course of the failure. Only a new finding has all of it.
+    /// The course of the failure, as text.
     pub story: Vec<String>,
+    /// Its steps beside those of a good run, if its requests are known.
+    #[serde(default)]
+    pub comparison: Option<Story>,
     /// The number of runs that have shown it.
     pub runs: u64,
     /// The token of one of them.
@@ -158,6 +163,14 @@ impl Finding {
     /// Returns a value that sorts the worst finding first: by its harm, and then by the mildness of its fault.
     pub fn rank(&self) -> impl Ord + use<> {
         (self.standing.clone(), self.harm(), self.key.stop, self.id.clone())
+    }
+
+    /// Adds the lines of a story. They precede the further lines of the failure if those are many, as the output of a crash is.
+    pub(in crate::search) fn add_story(&mut self, story: Story) {
+        const INTRODUCTION_MAX: usize = 2;
+        let position = if self.story.len() > INTRODUCTION_MAX { 0 } else { self.story.len() };
+        self.story.splice(position..position, story.lines());
+        self.comparison = Some(story).filter(|story| !story.steps.is_empty());
     }
 
     /// Returns whether the `other` one needs no entry of its own in a list. A known finding does not stand for a larger one.

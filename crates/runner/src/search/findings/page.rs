@@ -2,11 +2,14 @@
 
 use std::fmt::{self, Write as _};
 
+use super::diagram::write_diagram;
 use super::{Coverage, Finding, Findings, Part, Standing};
 use crate::text::visible;
 use tumult_base::{VecMap, VecSet, counted};
 
 const STYLE: &str = include_str!("page.css");
+/// A page with more findings begins with their list.
+const UNLISTED_MAX: usize = 2;
 
 impl Findings {
     /// Returns the page of a `test`. Its links assume that it is stored as [`PAGE`](Self::PAGE).
@@ -25,6 +28,14 @@ impl Findings {
              <title>{test}: {headline}</title><style>{STYLE}</style></head>\n\
              <body><header><h1>{test}</h1><b class='{class}'>{headline}</b></header><main>"
         )?;
+        if self.list.len() > UNLISTED_MAX {
+            out.push_str("<nav><ol>");
+            for finding @ Finding { id, sentence, .. } in &self.list {
+                let [id, sentence] = [id, sentence].map(|text| html(text));
+                write!(out, "<li class='{}'><a href='#{id}'><code>{id}</code></a> {sentence}</li>", class_of(finding))?;
+            }
+            out.push_str("</ol></nav>\n");
+        }
         self.list.iter().try_for_each(|finding| write_finding(out, finding))?;
         if !self.next_steps.is_empty() {
             out.push_str("<section><h2>Next steps</h2><dl>");
@@ -46,13 +57,17 @@ impl Findings {
     }
 }
 
-fn write_finding(out: &mut String, finding: &Finding) -> fmt::Result {
-    let [id, standing, sentence] = [&finding.id, &finding.standing.to_string(), &finding.sentence].map(|it| html(it));
-    let class = match finding.standing {
+const fn class_of(finding: &Finding) -> &'static str {
+    match finding.standing {
         Standing::New => "new",
         Standing::Review => "review",
         Standing::Open(_) | Standing::Accepted(_) => "known",
-    };
+    }
+}
+
+fn write_finding(out: &mut String, finding: &Finding) -> fmt::Result {
+    let [id, standing, sentence] = [&finding.id, &finding.standing.to_string(), &finding.sentence].map(|it| html(it));
+    let class = class_of(finding);
     let (runs, part) = (counted(finding.runs, "run"), finding.part.name());
     write!(
         out,
@@ -64,8 +79,16 @@ fn write_finding(out: &mut String, finding: &Finding) -> fmt::Result {
     write!(out, "</p><h2>{sentence}</h2><dl>")?;
     write_row(out, "if", "words", &finding.condition)?;
     write_row(out, "trigger", "lines", &finding.trigger.join("\n"))?;
-    write_row(out, "story", "lines", &finding.story.join("\n"))?;
-    finding.precedent().iter().try_for_each(|it| write_row(out, "guard", "words", &it.to_string()))?;
+    let mut others = finding.story.clone();
+    if let Some(story) = &finding.comparison {
+        out.push_str("<dt>story</dt><dd>");
+        write_diagram(out, story)?;
+        out.push_str("</dd>");
+        let steps = story.lines();
+        others.retain(|line| !steps.contains(line));
+    }
+    write_row(out, if finding.comparison.is_some() { "details" } else { "story" }, "lines", &others.join("\n"))?;
+    write_row(out, "guard", "words", &finding.guard().unwrap_or_default())?;
     write_row(out, "replay", "command", &finding.replay)?;
     writeln!(out, "</dl></article>")
 }
@@ -118,6 +141,6 @@ fn write_matrix(out: &mut String, coverage: &[Coverage]) -> fmt::Result {
 }
 
 /// Escapes text for an element or an attribute. Secrets are masked first, because no mask would match them afterwards.
-fn html(text: &str) -> String {
+pub(super) fn html(text: &str) -> String {
     visible(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('\'', "&#39;")
 }

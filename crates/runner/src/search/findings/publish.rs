@@ -28,6 +28,11 @@ impl Findings {
         }
         self.next_steps = self.commands(&search.subject);
         let page = search.folder.as_ref()?.join(Self::PAGE);
+        // The log of a CI job outlives its results, in which a handle is looked up.
+        let (subject, has_handles) = (&search.subject, !search.subject.package.is_empty() && !search.is_in_ci);
+        for finding in self.list.iter_mut().filter(|_| has_handles) {
+            finding.replay = format!("{} replay {}{}", command_name(), finding.id, subject.options_of_handle());
+        }
         self.remove_stale_reports(page.parent()?);
         let written = atomic_file::replace(&page, self.page(&search.subject.path).as_bytes());
         self.next_steps.push(match &written {

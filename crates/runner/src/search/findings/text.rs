@@ -5,8 +5,8 @@ use std::fmt;
 use super::{Finding, Findings, Part, Standing};
 use tumult_base::{VecMap, counted};
 
-/// Maximum number of lines of a story.
-const STORY_MAX: usize = 12;
+/// Maximum number of lines of a story. Its steps are never cut.
+const STORY_MAX: usize = 20;
 
 impl Findings {
     /// Counts the findings, as in "2 new failure modes, 1 for review".
@@ -78,17 +78,21 @@ impl fmt::Display for Finding {
             return writeln!(f, "finding {id}: {standing}: {}", self.key.symptom);
         }
         writeln!(f, "finding {id}: {standing}, in {}", counted(self.runs, "run"))?;
-        let guard = self.precedent().map(|it| it.to_string());
+        let guard = self.guard();
         let one = std::slice::from_ref;
         let mut story = self.story.clone();
-        if story.len() > STORY_MAX {
-            let rest = story.drain(STORY_MAX - 1..).len();
+        let steps = self.comparison.as_ref().and_then(|comparison| comparison.lines().pop());
+        let shown =
+            story.iter().position(|line| Some(line) == steps.as_ref()).map_or(0, |last| last + 1).max(STORY_MAX - 1);
+        if story.len() > shown + 1 {
+            let rest = story.drain(shown..).len();
             story.push(format!("… and {rest} more lines on the page"));
         }
+        let triggers = self.trigger.iter().map(|trigger| format!("trigger: {trigger}"));
+        let condition: Vec<String> = [self.condition.clone()].into_iter().chain(triggers).collect();
         for (label, lines) in [
             ("WHAT", one(&self.sentence)),
-            ("IF", one(&self.condition)),
-            ("TRIGGER", &self.trigger),
+            ("IF", &condition),
             ("STORY", &story),
             ("GUARD", guard.as_slice()),
             ("REPLAY", one(&self.replay)),

@@ -33,10 +33,10 @@ impl Shrinker<'_> {
         if self.first.executables.requests.is_none() || self.plan().len() < 2 {
             return;
         }
-        let story = Traffic::of(self.first).and_then(|traffic| traffic.story()).unwrap_or_default();
-        for (n, id) in story.faults.iter().take(TRIED_MAX).enumerate() {
+        let faults = Traffic::of(self.first).map_or_default(|traffic| traffic.likeliest_faults());
+        for (n, likely) in faults.iter().take(TRIED_MAX).enumerate() {
             let mut config = self.best.clone();
-            config.plan.get_or_insert_default().retain(|fault| fault.id == *id);
+            config.plan.get_or_insert_default().retain(|fault| fault.id == likely.fault.id);
             if n == 0 {
                 self.fails_anyway(&config);
             }

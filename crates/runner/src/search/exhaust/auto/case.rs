@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::Aim;
-use super::crashes::Crash;
+use super::{Aim, Spot};
 use crate::search::exhaust::requests::SHORT;
 use crate::search::findings::{Finding, Part, Stop};
 use crate::search::token::Token;
+use tumult_kernel::disk::PendingParts;
 use tumult_scenario::fault::{PlannedFault, Rival, What};
 use tumult_scenario::sim::{FaultSite, PlannedFaultInternals as _, START_UP_CYCLE, SimConfig};
 
@@ -23,8 +23,10 @@ pub(in crate::search::exhaust) struct Case {
     /// Equal for the faults that disturb their work in a similar way.
     pub(super) likeness: String,
     pub(super) config: SimConfig,
-    /// Set if it is a crash point.
-    pub(super) crash: Option<Arc<Crash>>,
+    /// At a crash point, the parts that its disk may lose.
+    pub(super) crash: Option<Arc<PendingParts>>,
+    /// Set if a milder fault can take the place of its own.
+    pub(super) spot: Option<Spot>,
     /// Set if it is a candidate for the first pass.
     pub(super) aim: Option<Aim>,
     pub(super) is_in_first_pass: bool,
@@ -38,8 +40,17 @@ impl Case {
             .flatten()
             .last()
             .map_or_default(|fault| format!("{} {:?}", fault.what.kind(), stop_of(fault)));
-        let mut case =
-            Self { part, work, condition, likeness, config, crash: None, aim: None, is_in_first_pass: false };
+        let mut case = Self {
+            part,
+            work,
+            condition,
+            likeness,
+            config,
+            crash: None,
+            spot: None,
+            aim: None,
+            is_in_first_pass: false,
+        };
         if case.faults().any(|fault| fault.is_of_startup() || fault.id == START_UP_CYCLE) {
             case.part = Part::Startup;
         }
@@ -51,6 +62,10 @@ impl Case {
     /// Gives it the two facts by which it is chosen for the first pass, and ordered within the second.
     pub(in crate::search::exhaust) fn ranked_by(self, aim: Option<Aim>, likeness: String) -> Self {
         Self { likeness, aim, ..self }
+    }
+
+    pub(in crate::search::exhaust) fn at(self, spot: Spot) -> Self {
+        Self { spot: Some(spot), ..self }
     }
 
     /// Keeps it out of the first pass.
@@ -68,6 +83,7 @@ impl Case {
             likeness: String::new(),
             config,
             crash: None,
+            spot: None,
             aim: None,
             is_in_first_pass: true,
         }

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Aim, BasicFault, Case, Survey};
+use super::{Aim, BasicFault, Case, Spot, Survey};
 use crate::search::exhaust::crash_points::{Point, is_tried_late};
 use crate::search::exhaust::requests::Oracle;
 use crate::search::findings::Part;
 use tumult_base::{OrderBy, Time};
-use tumult_kernel::disk::{CrashMoment, Lost, PendingParts};
+use tumult_kernel::disk::CrashMoment;
+use tumult_scenario::fault::What;
 use tumult_scenario::requests::Exchange;
 
 /// Maximum number of states at each point.
@@ -29,22 +30,6 @@ enum Loss {
     Nothing,
     Part,
     All,
-}
-
-/// The facts that the cases of one crash point share.
-#[derive(Debug)]
-pub(super) struct Crash {
-    pub(super) pending: PendingParts,
-    machine: String,
-    occasion: String,
-}
-
-impl Crash {
-    /// Returns the condition of the case that loses these parts.
-    pub(super) fn condition(&self, lost: &Lost) -> String {
-        let fate = if lost.is_empty() { "crashes" } else { "loses power" };
-        format!("{} {fate} {}", self.machine, self.occasion)
-    }
 }
 
 /// The pieces of work that have their cases, each by its process, its name and its number of points.
@@ -146,18 +131,24 @@ fn at_point(
     occasion: String,
 ) -> impl Iterator<Item = (usize, Loss, Case)> {
     let (pending, ready_at) = (&point.at.pending, survey.run.executables.ready_at);
-    let crash = Arc::new(Crash { pending: pending.clone(), machine: survey.name(point.at.process), occasion });
+    let (crash, machine, spot) =
+        (Arc::new(pending.clone()), survey.name(point.at.process), Spot { sender: None, occasion });
     let follows_rewrite = !point.is_of_start_up && pending.last_rewrite > Some(ready_at);
     pending.states.iter().enumerate().map(move |(index, lost)| {
         let config = point.config_of((survey.config, ready_at), &survey.run.process_names, lost.clone());
-        let mut case = Case::new(Part::CrashPoints, work.to_owned(), crash.condition(lost), config);
+        let mut case = Case::new(
+            Part::CrashPoints,
+            work.to_owned(),
+            spot.condition(&What::PowerCycle(machine.clone(), lost.clone())),
+            config,
+        );
         case.config.search.site.as_mut().expect("a new case has one").follows_rewrite = follows_rewrite;
         let (turn, loss) = match index {
             _ if lost.is_empty() => (0, Loss::Nothing),
             0 => (0, Loss::All),
             _ => (index, Loss::Part),
         };
-        (turn, loss, Case { crash: Some(Arc::clone(&crash)), ..case })
+        (turn, loss, Case { crash: Some(Arc::clone(&crash)), ..case.at(spot.clone()) })
     })
 }
 

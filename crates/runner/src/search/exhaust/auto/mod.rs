@@ -2,8 +2,8 @@
 //!
 //! Each search derives its cases from the `survey` of one undisturbed run, and from shorter ones of `single_flows`. `crashes` and
 //! `random` choose those of the searches that have too many, and `pins` those of a failure mode. The `schedule` orders them,
-//! beginning with the `first_pass`, and the `clock` ends them. `trial` turns the run of a `case` into findings, `story` explains
-//! them, and `end` returns the result.
+//! beginning with the `first_pass`, and the `clock` ends them. `trial` turns the run of a `case` into findings, `mildest` finds their
+//! least fault, `story` explains them, and `end` returns the result.
 //!
 //! *Must never* fail for a fault that the test has ruled out, or for a difference that more time would have removed, and
 //! never pass before its first pass is complete.
@@ -13,6 +13,7 @@ mod clock;
 mod crashes;
 mod end;
 mod first_pass;
+mod mildest;
 mod pins;
 mod random;
 mod schedule;
@@ -42,6 +43,7 @@ use crate::search::threads::join;
 pub(super) use case::Case;
 use clock::Clock;
 pub(super) use first_pass::{Aim, BasicFault};
+pub(super) use mildest::Spot;
 use schedule::{Done, Schedule};
 pub(super) use survey::Survey;
 use trial::{Examiner, Trial};
@@ -156,7 +158,8 @@ impl Search {
             single_flows::surveys(runner, config, first)
         });
         self.state.describe("planning the cases".into(), None);
-        Schedule::new(Survey::new(self, config, first).cases(runner, points, races, singles), self.only_case().1)
+        let survey = Survey::new(self, config, first);
+        Schedule::new(survey.cases(runner, points, races, singles), self.only_case().1, survey.grace())
     }
 
     fn with_one_seed(&self) -> Self {
@@ -259,7 +262,10 @@ impl Auto<'_> {
         let (has_news, mut lines) = (!self.findings.cover(&findings), vec![]);
         let (failing, mut run) = (run.config.clone().zip(run.failure.clone()), Some(run));
         for (index, mut finding) in findings.into_iter().enumerate() {
-            if finding.standing == Standing::New && !self.findings.cover(std::slice::from_ref(&finding)) {
+            let is_unlisted = !self.findings.cover(std::slice::from_ref(&finding));
+            if finding.standing == Standing::Review && is_unlisted {
+                finding = self.explain_warning(finding);
+            } else if finding.standing == Standing::New && is_unlisted {
                 let (config, main) = failing.as_ref().expect("a failing run keeps its settings");
                 let (explained, report) = self.explain(case, finding, (config, main, run.take_if(|_| index == 0)));
                 finding = explained;

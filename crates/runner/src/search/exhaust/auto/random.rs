@@ -46,7 +46,8 @@ fn case(survey: &Survey<'_>, part: Part, condition: String, faults: Vec<(Duratio
 /// Keeps each machine that works with another one down for a long time, which prolongs DURING. One that must not be killed
 /// is only unreachable.
 pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
-    let Listing { exchanges, period, observations: Observations { clients, down, .. }, .. } = &survey.run.listing;
+    let Listing { exchanges, period, observations: Observations { down, .. }, .. } = &survey.run.listing;
+    let clients = &survey.run.roles.clients;
     let requests = exchanges.iter().take_while(|request| request.position < period.end);
     let calls = requests.filter(|it| !clients.contains(&it.sender) && survey.focus.is_whole());
     let mut machines: VecSet<u32> = calls.flat_map(|it| [it.sender, it.receiver]).collect();

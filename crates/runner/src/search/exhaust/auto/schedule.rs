@@ -21,6 +21,8 @@ pub(super) struct Schedule {
     pub(super) cases: Vec<Case>,
     /// The number of the cases in the first pass.
     pub(super) first_pass: usize,
+    /// The grace period of a shutdown.
+    pub(super) grace: Duration,
     /// The cost of the cases before each index, and of all.
     costs: Vec<u32>,
 }
@@ -88,13 +90,13 @@ fn ordered<K: Ord + Copy>(cases: Vec<Case>, mut key: impl FnMut(&Case) -> K) -> 
 
 impl Schedule {
     /// Orders the cases, and keeps those of a `shard`.
-    pub(super) fn new(cases: Vec<Case>, shard: Shard) -> Self {
+    pub(super) fn new(cases: Vec<Case>, shard: Shard, grace: Duration) -> Self {
         let cases = shard.select(in_turns(by_novelty(cases)));
         let mut costs = vec![0];
         for case in &cases {
             costs.push(costs[costs.len() - 1] + case.cost());
         }
-        Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, costs }
+        Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, grace, costs }
     }
 
     /// Returns the part of an earlier progress that counts. Another number of random cases changes the second pass.
@@ -142,7 +144,7 @@ mod tests {
     }
 
     fn order(cases: Vec<Case>) -> Vec<String> {
-        Schedule::new(cases, Shard::WHOLE).cases.into_iter().map(|case| case.condition).collect()
+        Schedule::new(cases, Shard::WHOLE, Duration::ZERO).cases.into_iter().map(|case| case.condition).collect()
     }
 
     #[test]
@@ -160,7 +162,7 @@ mod tests {
         let schedule = |random: usize| {
             let mut cases = vec![case(Part::Random, "random", "reset x"); random];
             cases.push(Case { is_in_first_pass: true, ..case(Part::Requests, "a", "kill x") });
-            Schedule::new(cases, Shard::WHOLE)
+            Schedule::new(cases, Shard::WHOLE, Duration::ZERO)
         };
         let tried = |random| schedule(random).continued(Done { tried: 3, ..Done::nothing_of(&schedule(5)) }).tried;
         assert_eq!([tried(5), tried(4)], [3, 1]);

@@ -201,6 +201,7 @@ impl<'a> Examiner<'a> {
             trigger: faults().map(trigger_of).collect(),
             fault: faults().next().filter(|_| faults().count() == 1).map(|it| it.what.kind()),
             story: lines.collect(),
+            comparison: None,
             runs: 1,
             token: token.to_string(),
             replay: subject.command(&token),

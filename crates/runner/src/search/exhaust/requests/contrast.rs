@@ -1,7 +1,11 @@
 //! Says how the data after a race or a start differs from that of its reference, as in "`a.b` is `1` instead of `2`".
 
-use tumult_base::{counted, shortened};
+use std::collections::BTreeSet;
+
+use tumult_base::{OrderBy, shortened, words};
 use tumult_oracle::{Difference, Row, Source};
+use tumult_scenario::audit::Item;
+use tumult_scenario::sim::RunOutcome;
 
 use crate::secrets::masked;
 
@@ -9,9 +13,55 @@ use crate::secrets::masked;
 const SHOWN: usize = 3;
 const VALUE_MAX: usize = 60;
 
+/// Number of the fields that name a row.
+const NAMING: usize = 2;
+
+/// The words in the requests of the clients of a run. A reader recognizes these values, unlike those that a service makes up.
+pub(super) struct Given<'a>(BTreeSet<&'a str>);
+
+impl<'a> Given<'a> {
+    pub(super) fn of(run: &'a RunOutcome) -> Self {
+        let requests = run.listing.exchanges.iter().filter(|request| run.roles.clients.contains(&request.sender));
+        let texts = requests.flat_map(|request| &request.request).flat_map(|message| {
+            let parts = message.operation().into_iter().flat_map(|operation| &operation.parts);
+            parts.chain([&message.text]).chain(&message.idempotency_key)
+        });
+        Self(texts.flat_map(|text| words(text).map(move |word| &text[word])).collect())
+    }
+
+    pub(super) fn has(&self, value: &str) -> bool {
+        words(value).next().is_some() && words(value).all(|word| self.0.contains(&value[word]))
+    }
+
+    /// Returns a difference whose rows begin with their given values. Of these, a mere number says the least.
+    pub(super) fn first_in(&self, difference: &Difference) -> Difference {
+        let mut sorted = difference.clone();
+        for row in sorted.expected.iter_mut().chain(&mut sorted.actual).chain([&mut sorted.identity]) {
+            row.order_by(|(_, value)| match value.text().filter(|text| self.has(text)) {
+                Some(text) => usize::from(!text.contains(char::is_alphabetic)),
+                None => 2,
+            });
+        }
+        sorted.identity.truncate(NAMING);
+        sorted
+    }
+}
+
+/// Returns the facts by which a story finds the item of a difference.
+pub(super) fn item_of(Difference { place, expected, actual, identity, .. }: &Difference) -> Item {
+    let changed = expected.iter().chain(actual).flatten();
+    let names = changed.clone().filter(|_| expected.is_some() && actual.is_some()).map(|(path, _)| &**path);
+    let values = changed.chain(identity).filter_map(|(_, value)| value.text());
+    let all = names.chain(values).flat_map(|text| words(text).map(move |word| text[word].to_owned()));
+    // Statements name a table without its schema.
+    let table = place.name.rsplit('.').next().filter(|_| matches!(place.source, Source::Table(_)));
+    let place = table.map_or_else(|| place.name.rsplit(' ').next().unwrap_or_default().to_owned(), str::to_lowercase);
+    Item { place, words: all.collect(), request: None }
+}
+
 /// Describes a difference. `reply` names the reply at which it shows, if it does.
 pub(super) fn contrast(
-    Difference { place, expected, actual, sizes: [ours, theirs], .. }: &Difference,
+    Difference { place, expected, actual, identity, sizes: [ours, theirs], .. }: &Difference,
     reply: &str,
 ) -> String {
     let subject = |path: &str| {
@@ -24,17 +74,12 @@ pub(super) fn contrast(
         }
     };
     let (Some(expected), Some(actual)) = (expected, actual) else {
-        let example =
-            actual.as_ref().map(described).filter(|row| !row.is_empty()).map(|row| format!(", such as `{row}`"));
+        let row = actual.as_ref().or(expected.as_ref()).map(described).filter(|row| !row.is_empty());
+        let verb = if actual.is_some() { "has an additional" } else { "lacks a" };
         return match place.source {
             Source::Schema => format!("the schema {} `{}`", if actual.is_some() { "has" } else { "lacks" }, place.name),
             Source::Call => format!("the request `{}` is sent {ours} times instead of {theirs}", place.name),
-            _ => format!(
-                "{} has {} instead of {theirs}{}",
-                subject(""),
-                counted(*ours, "row"),
-                example.unwrap_or_default()
-            ),
+            _ => format!("{} {verb} row{}", subject(""), row.map_or_default(|row| format!(": `{row}`"))),
         };
     };
     let path = expected.iter().chain(actual).map(|(path, _)| &**path).next().unwrap_or_default();
@@ -43,7 +88,9 @@ pub(super) fn contrast(
         let own = row.iter().filter(|(other, _)| other == path || !path.starts_with('.'));
         own.map(|(_, value)| masked(&value.to_string())).take(SHOWN).collect()
     };
-    let (field, [ours, theirs]) = (subject(path), [actual, expected].map(values));
+    let row = Some(described(identity)).filter(|row| !row.is_empty() && place.source.server().is_some());
+    let field = subject(path) + &row.map_or_default(|row| format!(" of the row with `{row}`"));
+    let [ours, theirs] = [actual, expected].map(values);
     match [listed(&ours, &theirs), listed(&theirs, &ours)] {
         [Some(ours), Some(theirs)] => format!("{field} is {ours} instead of {theirs}"),
         [Some(ours), None] => format!("{field} has the additional value {ours}"),

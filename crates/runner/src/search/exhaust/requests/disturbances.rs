@@ -18,7 +18,7 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, si
 pub(in crate::search::exhaust) const SHORT: Duration = Duration::from_secs(2);
 pub(super) const LONG: Duration = Duration::from_secs(65);
 /// The time for which a killed machine stays down.
-pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
+pub(in crate::search::exhaust) const DOWNTIME: Duration = Duration::from_secs(1);
 /// Number of waits of one future that are told apart by their order, if they have the same stack.
 const TURNS_MAX: u32 = 64;
 

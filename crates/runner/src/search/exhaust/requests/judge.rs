@@ -6,20 +6,24 @@ use std::sync::Arc;
 
 use super::audit::{Replays, Usual};
 use super::races::Races;
-use super::references::References;
+use super::references::{References, unrecorded};
 use super::starts::Start;
 use super::test_runs::TestRuns;
 use super::timing::Timings;
 use crate::search::findings::checks::{CHECKS, heading};
 use crate::search::former_names::former_wording;
+use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::secrets::masked_value;
 use tumult_base::judge::{Event, Obligation};
 use tumult_base::{OrderBy, Time};
 use tumult_oracle::Baseline;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, intern_str, plain_checks};
+use tumult_scenario::audit::Item;
 use tumult_scenario::defect::Defect;
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::races::{Order, Side};
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig, SourceLines};
 
 /// The references of one search.
 #[derive(Debug, Default)]
@@ -34,6 +38,8 @@ pub(in crate::search) struct Judge {
     pub(in crate::search) races: Races,
     /// The times at which an audit must look.
     pub(in crate::search) timings: Timings,
+    /// The recorded runs with which stories compare. They are large.
+    good_runs: References<Arc<RunOutcome>, 2>,
     /// Set for a plain test.
     pub(super) test: Option<TestRuns>,
 }
@@ -49,12 +55,14 @@ pub(super) struct Anomaly {
     pub(super) at: Option<Time>,
     /// The process that has caused it, if a single event has.
     pub(super) process: Option<String>,
+    /// The data that differs.
+    pub(super) item: Option<Item>,
 }
 
 impl Anomaly {
     /// Creates one that fails the run.
     pub(super) const fn new(defect: Defect, what: String) -> Self {
-        Self { defect, what, review: None, at: None, process: None }
+        Self { defect, what, review: None, at: None, process: None, item: None }
     }
 
     /// Lists it for review under its title, unless it `is_reliable`.
@@ -76,6 +84,35 @@ impl Judge {
         self.test.as_ref().inspect(|test| test.remember(config, run));
     }
 
+    /// Records the run that is like a `failing` one with these settings, but has no fault, or runs the sides of its race in turn.
+    pub(in crate::search) fn good_run(
+        &self,
+        runner: &Runner<'_>,
+        config: &SimConfig,
+        failing: &RunOutcome,
+    ) -> Option<Arc<RunOutcome>> {
+        let staged = self.races.staged(runner, config, Some(&failing.plan));
+        let mut good = SimConfig { log: config.log.clone(), ..unrecorded(staged.as_ref().unwrap_or(config)) };
+        (good.search.lines, good.search.request_at, good.search.lists_requests) = (SourceLines::OfEvents, None, true);
+        let script = good.search.staging.as_mut().and_then(|staging| staging.script.as_mut().ok());
+        let script = script.map(|script| {
+            script.order = Order::Serial(vec![Side::Held, Side::Rival]);
+            script.clone()
+        });
+        if script.is_none() {
+            let has_searched = failing.plan.iter().any(PlannedFault::is_searched);
+            good.plan.insert(failing.plan.clone()).retain(|fault| has_searched && !fault.is_searched());
+        }
+        let run = self.good_runs.get(good.clone(), || {
+            let plain = Runner { judge: None, symptoms: None, ..runner.without_deadline() };
+            let mut run = plain.run_one(&good, true, Padding::NONE);
+            run.listing.races.script = script;
+            Arc::new(run)
+        });
+        // A race ends its run.
+        (run.failure.is_none() || run.listing.races.course.is_some()).then_some(run)
+    }
+
     /// Revises the verdict of a run by its references.
     pub(in crate::search) fn revise(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
         if !self.races.judge(runner, config, run) && !self.excuse_installer(runner, config, run) {
@@ -95,8 +132,10 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
     if findings.is_empty() {
         findings.extend(own_failures(run).map(|failure| (failure, None)));
     }
-    for Anomaly { defect, what, review, at, process } in anomalies {
+    let mut items = vec![];
+    for Anomaly { defect, what, review, at, process, item } in anomalies {
         if let Some(subject) = review {
+            run.listing.observations.item = item.filter(|_| run.failure.is_none());
             run.ledger.miss(Obligation::Outcome, &subject, &|| what.clone());
             break;
         }
@@ -105,6 +144,7 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
         let failure = Failure { cause, at: at.unwrap_or(run.ended_at), process };
         if !findings.iter().flat_map(|(_, other)| other).any(|other| other.covers(&defect)) && fails_for(run, &failure)
         {
+            items.push((failure.clone(), item));
             findings.push((failure, Some(defect)));
         }
     }
@@ -117,6 +157,8 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
     };
     let wanted = findings.iter().position(is_wanted);
     findings[..=wanted.unwrap_or(0)].rotate_right(1);
+    run.listing.observations.item =
+        items.into_iter().find(|(failure, _)| *failure == findings[0].0).and_then(|(_, item)| item);
     let others: Vec<String> = findings[1..].iter().map(|(failure, _)| failure.symptom()).collect();
     if let (Cause::Violation { what, .. }, false) = (&mut findings[0].0.cause, others.is_empty()) {
         what.extend(["\nthis run also has ", &others.join(", and ")]);

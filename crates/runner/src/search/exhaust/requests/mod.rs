@@ -2,14 +2,13 @@
 //! suspension points, and continues after a failure.
 //!
 //! `distinct` finds a request of each `shape` within the `focus`. `disturbances` and `series` have the faults for it, which
-//! `order` sorts. `causes` lists the findings, and `cause_lines` describes one. The search of `races` starts from the
+//! `order` sorts. `causes` lists the findings. The search of `races` starts from the
 //! same requests, and `auto` adds the faults of `operations`.
 //!
 //! The `judge` has the oracle compare what a run has `observed` with its `references`. These come from the `audit` of a workload,
 //! from `starts`, from `races`, and from the `test_runs` of a plain test, whose `retries` the command inspects.
 
 pub(super) mod audit;
-mod cause_lines;
 mod causes;
 mod contrast;
 mod distinct;
@@ -33,18 +32,17 @@ mod timing;
 use std::time::Instant;
 
 use super::End;
-use super::auto::{Case, Survey};
+use super::auto::{Case, Spot, Survey};
 use super::walk::{Depth, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::findings::Part;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 use distinct::{Request, Requests, is_starting};
+pub(super) use disturbances::{DOWNTIME, Oracle, SHORT};
 use disturbances::{Disturbance, LONG, Place, add_fault, at_requests, at_suspensions};
-pub(super) use disturbances::{Oracle, SHORT};
 pub(super) use focus::Focus;
 pub(in crate::search) use judge::Judge;
 pub use plain_test::{PLAIN_TEST, PlainTestSettings, REST_OF_SUITE};
@@ -104,7 +102,12 @@ impl Places {
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
             let machine = it.fault.what.processes()[0];
             let words = it.words.replace("the sender", machine).replace("the receiver", machine);
-            Case::new(part, work, format!("{words} {}", place.words), config).ranked_by(place.aim(&it.fault), words)
+            let spot = Spot {
+                sender: Some(survey.run.process_names[place.process as usize].clone()),
+                occasion: format!("after {}", place.words),
+            };
+            let case = Case::new(part, work, format!("{words} {}", place.words), config);
+            case.ranked_by(place.aim(&it.fault), words).at(spot)
         };
         self.trials.iter().map(case).collect()
     }

@@ -67,7 +67,7 @@ pub(super) fn gaps(dumps: &Dumps, names: &[String]) -> impl Iterator<Item = Stri
 
 /// Adds the writing calls of the services within some time, without the copies that need not repeat an effect.
 fn add_calls(observation: &mut Observation, run: &RunOutcome, Range { start, end }: Range<Time>) {
-    let (all, clients) = (&run.listing.exchanges, &run.listing.observations.clients);
+    let (all, clients) = (&run.listing.exchanges, &run.roles.clients);
     // The calls of such a receiver, or its replies to the last reads, show what it has done with a copy.
     let shows_effects: VecSet<u32> = all
         .iter()

@@ -9,23 +9,20 @@ use tumult_base::Seed;
 use tumult_scenario::requests::Inspection;
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
 
-/// Number of results that are kept.
-const KEPT: usize = 128;
-
 /// A varied reference begins this much later: 1 day, 1 h, 1 min and 1.237 s. After more days, a certificate could have expired.
 const SHIFT_NS: i64 = 90_061_237_000_000;
 
-/// The latest results, by the settings that decide them. Parallel jobs wait for each other's runs.
+/// The `KEPT` latest results, by the settings that decide them. Parallel jobs wait for each other's runs.
 #[derive(Debug)]
-pub(super) struct References<T>(Mutex<VecDeque<(SimConfig, Arc<OnceLock<T>>)>>);
+pub(super) struct References<T, const KEPT: usize = 128>(Mutex<VecDeque<(SimConfig, Arc<OnceLock<T>>)>>);
 
-impl<T> Default for References<T> {
+impl<T, const KEPT: usize> Default for References<T, KEPT> {
     fn default() -> Self {
         Self(Mutex::default())
     }
 }
 
-impl<T: Clone> References<T> {
+impl<T: Clone, const KEPT: usize> References<T, KEPT> {
     pub(super) fn get(&self, key: SimConfig, make: impl FnOnce() -> T) -> T {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = all.iter().position(|(other, _)| *other == key).and_then(|index| all.remove(index));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::contrast::contrast;
+use super::contrast::{contrast, item_of};
 use super::distinct::{Moment, Requests, is_starting};
 use super::disturbances::{DOWNTIME, planned};
 use super::judge::{Anomaly, Judge, record};
@@ -56,7 +56,7 @@ impl Judge {
             let machine = place.source.server().map(|server| run.process_names[server as usize].clone());
             let defect = Defect { machine, data: Some(place.name.clone()), ..Defect::new(Sign::HalfStarted) };
             let review = (!is_reliable).then(|| fixed_words(&what).collect());
-            Anomaly { review, at: Some(remains.at), ..Anomaly::new(defect, what) }
+            Anomaly { review, at: Some(remains.at), item: Some(item_of(difference)), ..Anomaly::new(defect, what) }
         });
         record(runner, run, anomaly.into_iter().collect());
     }

@@ -280,7 +280,7 @@ fn changes_of(run: &RunOutcome) -> Changes {
         }
         // The reads of a sample cause calls too.
         let calls = run.listing.exchanges.iter().filter(|call| (old.period.end..new.period.start).contains(&call.sent));
-        for call in calls.filter(|call| call.is_http && !observed.clients.contains(&call.sender)) {
+        for call in calls.filter(|call| call.is_http && !run.roles.clients.contains(&call.sender)) {
             let words = main_message(call).into_iter().flat_map(|message| fixed_words(&message.text).take(2));
             add(Place::Call(call.sender, call.receiver, words.collect::<Vec<_>>().join(" ")));
         }

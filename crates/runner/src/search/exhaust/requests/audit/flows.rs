@@ -18,7 +18,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         return observations.flows.clone();
     }
     let mut passes = VecMap::<(u32, String), Vec<Pass>>::new();
-    let requests = run.listing.exchanges.iter().filter(|it| observations.clients.contains(&it.sender));
+    let requests = run.listing.exchanges.iter().filter(|it| run.roles.clients.contains(&it.sender));
     for request in requests.filter(|it| !only_prepares(it) && !ends_session(it)) {
         let Some(words) = name_of(request) else { continue };
         let sent = request.sent..request.reply.as_ref().map_or(request.sent, |reply| reply.ended);

@@ -15,6 +15,7 @@ mod wording;
 
 use std::sync::Arc;
 
+use super::contrast::Given;
 use super::judge::{Anomaly, Judge, record};
 use super::observed::{gaps, observation};
 use super::references::{run_plainly, unrecorded};
@@ -180,7 +181,8 @@ impl Judge {
         let judgement = tumult_oracle::judge(&observation(run, Time::ZERO), &history, &profile, &references, rigour);
         let wording = Wording { flows, usual };
         let nearest = judgement.differences.first().and_then(|_| reference(&judgement.nearest));
-        let describe = |difference| Some(wording.anomaly(difference, &nearest.as_ref()?.replies));
+        let describe =
+            |difference| Some(wording.anomaly(&Given::of(run).first_in(difference), &nearest.as_ref()?.replies));
         // The `verify` or the `effects` of a client may have reported the harm to its writes already.
         let reported = run.executables.requests.as_ref().map(|requests| requests.client);
         let is_new = |difference: &&Difference| difference.operation.is_none_or(|write| Some(write.client) != reported);

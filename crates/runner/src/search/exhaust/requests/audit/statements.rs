@@ -15,8 +15,7 @@ pub(super) struct Statements(VecSet<(bool, String)>);
 
 impl Statements {
     pub(super) fn of(run: &RunOutcome) -> Self {
-        let calls =
-            run.listing.exchanges.iter().filter(|call| !run.listing.observations.clients.contains(&call.sender));
+        let calls = run.listing.exchanges.iter().filter(|call| !run.roles.clients.contains(&call.sender));
         Self(calls.flat_map(|call| &call.request).filter_map(name_of).collect())
     }
 

@@ -4,15 +4,16 @@
 
 use std::sync::Arc;
 
+use super::super::contrast::{Given, item_of};
 use super::super::judge::{Anomaly, Judge};
 use super::super::observed::{observation, of_data};
 use super::super::references::{run_plainly, varied};
-use super::wording::contrast;
+use super::wording::{contrast, subject_of};
 use super::{Usual, flows};
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
 use tumult_base::{Time, VecMap, VecSet};
-use tumult_oracle::{Baseline, Difference, Harm, Observation, Shortfall, Source};
+use tumult_oracle::{Baseline, Difference, Harm, Observation, Shortfall};
 use tumult_scenario::audit::{Audit, Flow};
 use tumult_scenario::data::Dumps;
 use tumult_scenario::defect::{Defect, Sign};
@@ -41,7 +42,7 @@ fn demand(flows: &[Flow]) -> VecMap<&str, Demand> {
 
 /// Returns the data of a run, and its calls since the first request of a client. A restart repeats the earlier ones.
 pub(super) fn state_of(run: &RunOutcome) -> Observation {
-    let is_of_client = |sender: &u32| run.listing.observations.clients.contains(sender);
+    let is_of_client = |sender: &u32| run.roles.clients.contains(sender);
     let first = run.listing.exchanges.iter().find(|request| is_of_client(&request.sender));
     observation(run, first.map_or(Time::MAX, |request| request.sent))
 }
@@ -97,7 +98,7 @@ impl Judge {
         } else {
             run.ledger.meet(Obligation::Omissions, "the values of the data if a client has not finished its work", 1);
             // A client that has its own connection to a store may have removed any data.
-            let is_of_client = |sender: &u32| run.listing.observations.clients.contains(sender);
+            let is_of_client = |sender: &u32| run.roles.clients.contains(sender);
             let own = run.listing.exchanges.iter().filter(|request| is_of_client(&request.sender));
             own.for_each(|request| state.add_unread(request.receiver));
             let shortfall = |(words, usual): (&&str, &Demand)| Shortfall {
@@ -113,7 +114,8 @@ impl Judge {
 
 /// Describes a difference. The clients may have only one kind of `request`.
 fn anomaly(difference: &Difference, request: Option<&str>, usual: &Usual, run: &RunOutcome) -> Anomaly {
-    let &Difference { harm, is_reliable, ref place, count, sizes: [ours, theirs], .. } = difference;
+    let difference = &Given::of(run).first_in(difference);
+    let &Difference { harm, is_reliable, ref place, count, .. } = difference;
     let (sign, data) = match harm {
         Harm::Lost => (Sign::Missing, usual.statements.name_for(difference)),
         Harm::Duplicated => (Sign::Repeated, usual.statements.name_for(difference)),
@@ -129,8 +131,6 @@ fn anomaly(difference: &Difference, request: Option<&str>, usual: &Usual, run: &
         size: (harm == Harm::Lost).then_some(count as u64),
         fields: difference.fields(),
     };
-    let subject = format!("{}`{}`", if place.source == Source::Call { "the log of " } else { "" }, place.name);
-    let totals =
-        if ours == theirs { String::new() } else { format!("; it has {ours} items, and {theirs} without faults") };
-    Anomaly::new(defect, contrast(&subject, difference) + &totals).listed_unless(is_reliable)
+    Anomaly { item: Some(item_of(difference)), ..Anomaly::new(defect, contrast(&subject_of(place), difference)) }
+        .listed_unless(is_reliable)
 }

@@ -1,11 +1,12 @@
 //! Puts the differences that the oracle finds into words.
 
+use super::super::contrast::item_of;
 use super::super::judge::Anomaly;
 use super::Usual;
 use crate::secrets::masked;
 use tumult_base::{VecMap, shortened};
 use tumult_oracle::{Difference, Harm, Operation, Place, Question, Round, Row, Source, Value};
-use tumult_scenario::audit::{Answer, Flow, Reading};
+use tumult_scenario::audit::{Answer, Flow, Item, Pass, Reading};
 use tumult_scenario::defect::{Defect, Sign};
 
 /// Maximum number of characters of a reply or of a row, and the number of a row's fields that are shown.
@@ -63,27 +64,31 @@ impl Wording<'_> {
             Some((question, reply)) => self.of_reply(difference, question, [Some(reply), usual.get(&question)]),
             None => self.of_item(difference),
         };
-        let more = if count > 1 { format!(" ({count} such items)") } else { String::new() };
-        Anomaly::new(defect, what + &more).listed_unless(is_reliable)
+        let request = question.and_then(|question| {
+            let pass = self.pass(question)?;
+            let step =
+                operation.filter(|write| write.client == question.operation.client).map_or(0, |write| write.step);
+            Some((question.operation.client, pass.sent.get(step).or(pass.sent.last())?.clone()))
+        });
+        let item = Some(Item { request, ..item_of(difference) });
+        Anomaly { item, ..Anomaly::new(defect, what) }.listed_unless(is_reliable)
+    }
+
+    fn pass(&self, question: Question) -> Option<&Pass> {
+        self.flow(question.operation).passes.iter().find(|pass| Some(pass.number) == question.pass)
     }
 
     fn of_reply(&self, difference: &Difference, question: Question, replies: [Option<&Reading>; 2]) -> String {
         let [ours, theirs] = replies.map(|reply| reply.map_or_else(String::new, shown));
-        let passes = &self.flow(question.operation).passes;
-        let pass = passes.iter().find(|pass| Some(pass.number) == question.pass);
+        let pass = self.pass(question);
         let write = difference.operation.filter(|write| write.client == question.operation.client);
         let history = pass.zip(write).and_then(|(pass, write)| {
             let end = if write.step < pass.acknowledged() { "succeeded" } else { "failed" };
-            Some(format!(
-                "for n = {}, `{}` {end} at {}, and ",
-                pass.number,
-                self.step(write),
-                pass.sent.get(write.step)?.end
-            ))
+            pass.sent.get(write.step).map(|_| format!("for n = {}, `{}` {end}, and ", pass.number, self.step(write)))
         });
         let (history, read) = (history.unwrap_or_default(), self.step(question.operation));
         if question.round == Round::Retry {
-            return format!("{history}its retry gets {ours}\nwithout faults, it succeeds");
+            return format!("{history}its retry gets {ours} instead of succeeding");
         }
         let retry = if question.round == Round::Reread { "after its retry, " } else { "" };
         let is_long = |reply: Option<&Reading>| reply.is_some_and(|reply| reply.text.trim().chars().count() > SHOWN);
@@ -91,25 +96,31 @@ impl Wording<'_> {
         if replies.into_iter().all(is_long) && !has_status {
             return format!("{history}{retry}{}", contrast(&format!("the reply to `{read}`"), difference));
         }
-        format!("{history}{retry}`{read}` gets {ours}\nwithout faults, it gets {theirs}")
+        format!("{history}{retry}`{read}` gets {ours} instead of {theirs}")
     }
 
     fn of_item(&self, difference: &Difference) -> String {
         let Difference { harm, operation, place, .. } = difference;
-        let subject = format!("{}`{}`", if place.source == Source::Call { "the log of " } else { "" }, place.name);
         let cause = operation.map(|write| {
             let kind = if *harm == Harm::Partial { "a failed" } else { "an acknowledged" };
             format!("after {kind} `{}`, ", self.step(write))
         });
-        cause.unwrap_or_default() + &contrast(&subject, difference)
+        cause.unwrap_or_default() + &contrast(&subject_of(place), difference)
     }
 }
 
-pub(super) fn contrast(subject: &str, Difference { expected, actual, .. }: &Difference) -> String {
+pub(super) fn subject_of(place: &Place) -> String {
+    format!("{}`{}`", if place.source == Source::Call { "the log of " } else { "" }, place.name)
+}
+
+pub(super) fn contrast(subject: &str, Difference { expected, actual, identity, .. }: &Difference) -> String {
+    let row = Some(listed(identity)).filter(|row| !row.is_empty()).map_or_default(|row| format!(" for ({row})"));
     let item = |fields: &str| if fields.is_empty() { "an item".into() } else { format!("({fields})") };
     match [expected, actual].map(|row| row.as_ref().map(listed)) {
-        [Some(expected), Some(actual)] if actual.is_empty() => format!("{subject} has an item without ({expected})"),
-        [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected})"),
+        [Some(expected), Some(actual)] if actual.is_empty() => {
+            format!("{subject} has an item without ({expected}){row}")
+        }
+        [Some(expected), Some(actual)] => format!("{subject} has ({actual}) instead of ({expected}){row}"),
         [Some(expected), None] => format!("{subject} lacks {}", item(&expected)),
         [None, actual] => format!("{subject} has {} in excess", item(&actual.unwrap_or_default())),
     }

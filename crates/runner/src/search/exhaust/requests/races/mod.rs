@@ -2,11 +2,10 @@
 //!
 //! - The `workload` of an undisturbed run consists of `units`, whose `footprint`s decide the pairs. `scripts` has the
 //!   instructions for each race, and `staging` finds them again for a fault that a test or a token names.
-//! - For its `verdict`, the oracle compares the `outcome` of a race with those of the serial orders. `lines` describes it.
+//! - For its `verdict`, the oracle compares the `outcome` of a race with those of the serial orders.
 
 mod footprint;
 pub(super) mod http;
-mod lines;
 mod outcome;
 mod scripts;
 mod staging;
@@ -32,7 +31,6 @@ use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use footprint::{Calls, Chance, Footprint};
-use lines::describe_pair;
 pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_base::{OrderBy, Time, VecSet, counted};
@@ -106,7 +104,7 @@ impl Search {
                 .is_symmetric()
                 .then(|| Aim { fault: BasicFault::Copy, data: held_data(&first, &race.script) });
             let config = race.config(&config, first.executables.ready_at);
-            let pair = describe_pair(&race.script);
+            let pair = race.script.describe_pair();
             // Each write that may overwrite is another way to lose an update.
             let likeness = format!("{pair} {:?}", (race.chance == Chance::Overwrite).then(|| race.script.hold()));
             Case::new(Part::Races, work, format!("{pair} overlap"), config).ranked_by(aim, likeness)
@@ -162,7 +160,7 @@ impl Search {
 fn held_work(survey: &Survey<'_>, run: &RunOutcome, script: &Script) -> String {
     let start = &run.listing.exchanges[script.start];
     if !run.listing.races.turns.contains_key(&script.start) {
-        let is_background = !script.is_in_startup && !run.listing.observations.clients.contains(&start.sender);
+        let is_background = !script.is_in_startup && !run.roles.clients.contains(&start.sender);
         return survey.work_of(start.sender, (!is_background).then_some(start.sent));
     }
     let words = workload::words_of(start);

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use super::super::contrast::contrast;
+use super::super::contrast::{Given, contrast, item_of};
 use super::super::judge::{Anomaly, fails_for, record};
 use super::super::references::{run_plainly, unrecorded, varied};
-use super::lines::{describe_pair, explain};
 use super::outcome::{Outcome, PROBES, results};
 use super::staging::Races;
 use super::{http, is_race};
@@ -44,7 +43,7 @@ pub(super) struct Trial<'a> {
 impl Trial<'_> {
     /// Replaces the verdict of the run that has followed the script.
     pub(super) fn judge(&self, run: &mut RunOutcome) {
-        let (pair, has_passed) = (describe_pair(self.script), run.failure.is_none());
+        let (pair, has_passed) = (self.script.describe_pair(), run.failure.is_none());
         let outcome = if self.script.is_observed {
             self.outcome_of(run)
         } else {
@@ -77,10 +76,9 @@ impl Trial<'_> {
             }
         }
         self.record_overlap(run);
+        run.listing.races.script = Some(self.script.clone());
         if run.failure.is_some() {
             run.ledger = run.ledger.only_allowances();
-            let serial = ORDERS.map(|sides| self.observed(Order::Serial(sides.into())).ok());
-            run.listing.races.explanation = explain(run, self.script, &serial);
         } else if !has_passed {
             run.ledger.meet(Obligation::Effects, "race", 1);
             run.ledger.close_run(run.seed);
@@ -133,6 +131,7 @@ impl Trial<'_> {
             };
             Ok(Arc::clone(&self.observed(order)?.facts))
         };
+        let given = Given::of(run);
         Race {
             sides: self.script.parties.each_ref().map(kind_of),
             is_copy: self.script.is_symmetric(),
@@ -141,6 +140,7 @@ impl Trial<'_> {
                 let alone = || self.observed(Order::Serial(vec![Side::Held]));
                 outcome.has_sent(place, value) && alone().is_ok_and(|alone| !alone.has_sent(place, value))
             },
+            is_given: &|value| given.has(value),
             counters: outcome.counters.clone(),
             references: &references,
         }
@@ -148,7 +148,7 @@ impl Trial<'_> {
     }
 
     fn describe(&self, run: &RunOutcome, outcome: &Outcome, anomaly: &race::Anomaly, is_reliable: bool) -> Anomaly {
-        let (pair, [(_, held), (_, rival)]) = (describe_pair(self.script), &outcome.results);
+        let (pair, [(_, held), (_, rival)]) = (self.script.describe_pair(), &outcome.results);
         let (sign, data, what) = match anomaly {
             race::Anomaly::Error(side) => (Sign::NewError, None, format!("one {}", outcome.results[*side].1)),
             race::Anomaly::Results => (Sign::NewError, None, format!("one {held}, and the other {rival}")),
@@ -157,7 +157,7 @@ impl Trial<'_> {
                 (Sign::DoubleSuccess, None, format!("both succeed, but in a serial order one {}", serial.results[1].1))
             }
             race::Anomaly::Data(difference) | race::Anomaly::Behind(difference) => {
-                let Difference { harm, place, expected, .. } = difference;
+                let difference @ Difference { harm, place, expected, .. } = &Given::of(run).first_in(difference);
                 let probe = match place.source {
                     Source::Reply(read) if read.client == PROBES => Some(&self.script.probes[read.step].words),
                     _ => None,
@@ -188,7 +188,11 @@ impl Trial<'_> {
         let trigger = fault.map_or_default(|fault| format!(" (`{} {}`)", fault.when, fault.what));
         let what = format!("if {pair} overlap, {what}{trigger}");
         let at = run.listing.races.course.as_ref().map(|course| course.ended_at);
-        Anomaly { review: (!is_reliable).then_some(pair), at, ..Anomaly::new(defect, what) }
+        let item = match anomaly {
+            race::Anomaly::Data(difference) | race::Anomaly::Behind(difference) => Some(item_of(difference)),
+            _ => None,
+        };
+        Anomaly { review: (!is_reliable).then_some(pair), at, item, ..Anomaly::new(defect, what) }
     }
 
     /// Returns the order with the same hold, but without its rival.

@@ -1,0 +1,63 @@
+//! Recognizes the known causes in the steps of an operation, and the settings of stores that allow them.
+
+use super::SLACK;
+use super::acts::{Act, Fate, Outcome, Role};
+use super::compare::Pair;
+use super::plot::Plot;
+use crate::report::story::Pattern;
+use tumult_kernel::disk::Action;
+use tumult_scenario::fault::FaultKind;
+
+/// The settings under which the servers at their usual ports sync each write before they acknowledge it.
+const SERVERS: [(u16, &str); 3] = [
+    (5432, "PostgreSQL needs `synchronous_commit = on` and `fsync = on`"),
+    (3306, "MariaDB and MySQL need `innodb_flush_log_at_trx_commit = 1`"),
+    (6379, "Redis needs `appendonly yes` and `appendfsync always`"),
+];
+/// The same for the endings of files. The removal of a journal is the commit.
+const FILES: [(&str, &str); 2] = [
+    ("-journal", "SQLite needs `PRAGMA synchronous = EXTRA`, or a write-ahead log with `FULL`"),
+    ("-wal", "SQLite needs `PRAGMA synchronous = FULL`"),
+];
+
+pub(super) fn pattern(plot: &Plot<'_>, pairs: &[Pair<'_>]) -> Option<Pattern> {
+    let has_fault = |kind: FaultKind| plot.faults.iter().any(|outcome| outcome.fault.what.kind() == kind);
+    let ours = || pairs.iter().filter_map(|pair| pair.ours);
+    let lost: Vec<&Act> = ours().filter(|act| matches!(act.fate, Some(Fate::Unsynced { is_lost: true, .. }))).collect();
+    let is_last_write = |act: &Act| {
+        act.role == Role::File(Action::Write) && plot.disturbed.is_some_and(|last| last.event() == act.event())
+    };
+    let mut repeated = pairs.iter().filter_map(|pair| pair.ours.zip(pair.repeats)).peekable();
+    let waits = |act: &Act| act.outcome == Outcome::Unanswered || act.answered_at > Some(act.at + SLACK);
+    if unsynced(pairs).next().is_some() {
+        Some(Pattern::UnsyncedAcknowledgement)
+    } else if matches!(lost[..], [only] if is_last_write(only)) {
+        Some(Pattern::TornWrite)
+    } else if repeated.peek().is_some() {
+        let is_taken_over = has_fault(FaultKind::Pause) && repeated.any(|(late, early)| late.from != early.from);
+        Some(if is_taken_over { Pattern::LateWrite } else { Pattern::RepeatedWrite })
+    } else {
+        (has_fault(FaultKind::Surge) && ours().rfind(|act| act.is_request).is_some_and(waits))
+            .then_some(Pattern::Backlog)
+    }
+}
+
+/// Returns the setting that explains an acknowledged write which was not synced.
+pub(super) fn setting(pairs: &[Pair<'_>]) -> Option<String> {
+    let of_act = |act: &Act| match act.call {
+        Some((_, port, _)) => SERVERS.iter().find(|(usual, _)| *usual == port).map(|(_, setting)| setting),
+        None => {
+            FILES.iter().find(|(end, _)| act.names.iter().any(|path| path.ends_with(end))).map(|(_, setting)| setting)
+        }
+    };
+    unsynced(pairs)
+        .find_map(of_act)
+        .map(|setting| format!("{setting}, so that it syncs each write before it acknowledges it"))
+}
+
+fn unsynced<'a>(pairs: &[Pair<'a>]) -> impl Iterator<Item = &'a Act> {
+    pairs
+        .iter()
+        .filter_map(|pair| pair.ours)
+        .filter(|act| matches!(act.fate, Some(Fate::Unsynced { is_acknowledged: true, .. })))
+}
