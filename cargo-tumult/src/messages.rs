@@ -64,6 +64,7 @@ fn findings(record: &Record) -> Option<Value> {
     let documented = |finding: &Finding| {
         let mut keys = json!(finding);
         (keys["page"], keys["catalogue"]) = (json!(finding.page.as_deref().map(path)), json!(finding.precedent()));
+        keys["guard"] = json!(finding.guard());
         keys
     };
     Some(json!({

@@ -49,7 +49,7 @@ impl Sim {
         faults.iter().rfind(explains).map(|outcome| outcome.fault.what.kind())
     }
 
-    /// Returns whether a server has ended although no fault has stopped it, damaged its data or taken its resources.
+    /// Returns whether a search lists the end of a server: no fault has stopped it, damaged its data or taken its resources.
     fn is_needless(&self, death: &Death, faults: &[Outcome]) -> bool {
         let name = self.name(death.process);
         let can_end_it = |outcome: &Outcome| {
@@ -57,7 +57,7 @@ impl Sim {
                 && outcome.fault.what.processes().contains(&&name)
                 && !matches!(outcome.fault.what.kind().category(), Category::Network | Category::State)
         };
-        !death.is_of_child && !faults.iter().any(can_end_it)
+        self.config.search.audit.is_some() && !death.is_of_child && !faults.iter().any(can_end_it)
     }
 
     /// Describes a crash without an excuse.
@@ -105,10 +105,10 @@ impl Sim {
             .iter()
             .filter(|it| it.is_of_child && !self.is_server(it.process) && !is_plain_test)
             .cloned();
-        let quiet_exits = self.quiet_exits().into_iter().filter(|it| self.excuse(it, faults).is_none());
+        let quiet_exits = self.quiet_exits(faults);
         for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
-                Some(kind) if self.config.search.audit.is_some() && self.is_needless(death, faults) => {
+                Some(kind) if self.is_needless(death, faults) => {
                     ledger.miss(Obligation::Server, what, &|| {
                         format!("{what} after `{kind}`, a fault that it could survive")
                     });
@@ -230,19 +230,32 @@ impl Sim {
         all
     }
 
-    /// Returns the exits with 0 of executables that are meant to keep serving a port.
-    fn quiet_exits(&self) -> Vec<Death> {
+    /// Returns the exits with 0 of executables that are meant to keep serving a port, unless they are harmless.
+    fn quiet_exits(&self, faults: &[Outcome]) -> Vec<Death> {
         let launched = &self.run.executables.borrow().processes.launched;
         if launched.is_empty() {
             return vec![];
         }
         let mut all = self.ends(&|exit| (exit == Exit::Finished).then(|| ("exit(0)".to_owned(), Manner::Exit)));
         all.retain(|it| !self.hooks.supervisor.borrow().has_handled(it));
-        all.retain(|it| self.restart_policy(it).is_none_or(|policy| !policy.follows_success));
         all.retain(|it| {
             launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it.process)
         });
-        all
+        // A server that recycles itself also exits without a fault, and not only just after one.
+        let is_reaction = |exit: &Death| {
+            let is_just_before = |outcome: &Outcome| {
+                let follows = |start: Time| (start..=start + REACTION).contains(&exit.at);
+                outcome.fault.what.processes().contains(&&self.name(exit.process))
+                    && outcome.injected_at.is_some_and(follows)
+            };
+            let mut own = all.iter().filter(|other| other.process == exit.process);
+            faults.iter().any(is_just_before) && own.all(|other| other.at == exit.at)
+        };
+        let matters = |exit: &&Death| match self.excuse(exit, faults) {
+            Some(_) => self.is_needless(exit, faults) && is_reaction(exit),
+            None => self.restart_policy(exit).is_none_or(|policy| !policy.follows_success),
+        };
+        all.iter().filter(matters).cloned().collect()
     }
 
     /// Returns the ends of those incarnations for which `describe` has a result.

@@ -56,6 +56,12 @@ fn loss_that_only_a_power_loss_causes_names_the_unsynced_change() {
 }
 
 #[test]
+fn story_has_the_truncation_of_a_file() {
+    let found = search(&notes("in-place"), &[FAIL_FAST, ("TUMULT_FOCUS", "PUT")]);
+    assert_tells(&found, &["web truncate /", "web gets SIGTERM", "- web write "], &[]);
+}
+
+#[test]
 fn lost_commit_of_sqlite_names_its_setting() {
     let ledger = |options| sqlite::search("ledger.py", options, "", &["POST"]);
     assert_tells(
@@ -99,10 +105,12 @@ fn lost_write_of_redis_names_its_setting() {
 fn service_that_dies_of_a_broken_connection_is_listed_with_its_story() {
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/shop.py");
     let ran = |worker: &str| {
+        let ready = if worker == "quiet_poller" { "ready.port = 8000" } else { "" };
         let text = format!(
             "title = 'notes'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '2s', during = '2s' }}\n\
              servers = [{{ name = 'db', kind = 'redis', options = {{ hz = 1 }} }}]\nspare = ['db', 'worker']\n\
              [[machines]]\nname = 'worker'\ncommand = 'python3 -S shop.py {worker}'\nfiles.'/shop.py' = '{source}'\nrestart = 'always'\n\
+             {ready}\n\
              [[workload]]\nname = 'user'\nevery = '1s'\nrequest.redis = 'set key:{{n}} kept'"
         );
         search(&text, &[("TUMULT_FOCUS", "GET setting")])
@@ -111,6 +119,7 @@ fn service_that_dies_of_a_broken_connection_is_listed_with_its_story() {
     let steps = ["worker ended by exit(1) after `disconnect`", "GET setting", "ConnectionResetError", "exits with 1"];
     assert_tells(&fragile, &steps, &[]);
     assert!(fragile.code == 0 && findings(&fragile)["list"][0]["standing"] == "review", "{}", fragile.report);
+    assert_tells(&ran("quiet_poller"), &["worker ended by exit(0) after `disconnect`", "exits with 0"], &[]);
     ran("reconnecting_poller").assert_lacks(&["for review"]);
 }
 

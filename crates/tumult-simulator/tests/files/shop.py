@@ -1,5 +1,6 @@
 """A web service and a worker with a queue in Redis. The IDs of its jobs are the numbers of later orders."""
 
+import contextlib
 import io
 import queue
 import select
@@ -74,6 +75,11 @@ def reconnecting_poller() -> None:
             poller()
         except (OSError, IndexError):
             time.sleep(1)
+
+
+def quiet_poller() -> None:
+    with socket.create_server(("", 8000)), contextlib.suppress(OSError):
+        poller()
 
 
 def lookup() -> None:

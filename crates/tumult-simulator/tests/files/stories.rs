@@ -54,7 +54,7 @@ fn machine_that_has_stopped_shows_its_missing_steps_and_its_error() {
     found.assert_first_screen_has(&[
         "** no reply **",
         "IndexError",
-        "shop.py:19)",
+        "shop.py:20)",
         "-         worker -> db   INCR shipped:7",
     ]);
 }

@@ -29,7 +29,11 @@ pub(crate) struct FileChange {
 impl FileChange {
     /// Describes it without its data.
     pub(crate) fn words(&self) -> String {
-        let verb = if self.action == Action::Open { "create" } else { DISK[self.action as usize] };
+        let verb = match self.action {
+            Action::Open if self.is_of_name => "create",
+            Action::Open => "truncate",
+            action => DISK[action as usize],
+        };
         let former = self.former.as_ref().map_or_default(|former| format!("{former} -> "));
         format!("{verb} {former}{}", self.path)
     }

@@ -309,8 +309,9 @@ impl Traffic<'_> {
         let answered_at = end(reply).filter(|_| !reply.link.is_lost).map(|end| end.at);
         let is_slow = |message: &Message| end(message).is_some_and(|end| end.at > message.at + SLACK);
         let late = answered_at.filter(|_| is_slow(request) || is_slow(reply)).map(|at| Fate::Late(at - request.at));
-        let pending =
-            (reply.link.end.is_none() && self.run.ended_at > reply.at + PATIENCE).then_some(Fate::ReplyPending);
+        // The replies of a race wait for its end.
+        let is_overdue = self.run.ended_at > reply.at + PATIENCE && self.run.listing.races.script.is_none();
+        let pending = (reply.link.end.is_none() && is_overdue).then_some(Fate::ReplyPending);
         (answered_at, if reply.link.is_lost { Some(Fate::ReplyLost) } else { late.or(pending) })
     }
 }

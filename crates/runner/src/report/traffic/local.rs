@@ -177,10 +177,8 @@ impl Traffic<'_> {
             }
             let Some(change) = self.view.file_change(event).filter(|_| r.b >> 63 == 0) else { continue };
             let FileChange { action, path, former, .. } = &change;
-            if *action == Action::Open && !change.is_of_name {
-                continue;
-            }
-            let mut act = self.local(event, (r.at, machine), Role::File(*action), change.words());
+            let role = Role::File(if *action == Action::Open && !change.is_of_name { Action::SetLen } else { *action });
+            let mut act = self.local(event, (r.at, machine), role, change.words());
             (act.names, act.places) =
                 ([path.clone()].into(), recording.site(event).map(str::to_owned).into_iter().collect());
             for (_, earlier) in unsynced.iter_mut().filter(|(_, earlier)| Some(&earlier.path) == former.as_ref()) {

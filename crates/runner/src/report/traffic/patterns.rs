@@ -42,17 +42,19 @@ pub(super) fn pattern(plot: &Plot<'_>, pairs: &[Pair<'_>]) -> Option<Pattern> {
     }
 }
 
-/// Returns the setting that explains an acknowledged write which was not synced.
+/// Returns the setting that explains all acknowledged writes which were not synced.
 pub(super) fn setting(pairs: &[Pair<'_>]) -> Option<String> {
-    let of_act = |act: &Act| match act.call {
-        Some((_, port, _)) => SERVERS.iter().find(|(usual, _)| *usual == port).map(|(_, setting)| setting),
-        None => {
-            FILES.iter().find(|(end, _)| act.names.iter().any(|path| path.ends_with(end))).map(|(_, setting)| setting)
-        }
-    };
-    unsynced(pairs)
-        .find_map(of_act)
-        .map(|setting| format!("{setting}, so that it syncs each write before it acknowledges it"))
+    let port = |act: &Act| act.call.map(|(_, port, _)| port);
+    let of_server = SERVERS
+        .iter()
+        .find(|(usual, _)| unsynced(pairs).next().is_some() && unsynced(pairs).all(|act| port(act) == Some(*usual)));
+    let paths = || unsynced(pairs).flat_map(|act| &act.names);
+    let of_file = FILES.iter().find(|(end, _)| {
+        let mut databases = paths().filter_map(|path| path.strip_suffix(end));
+        databases.any(|database| paths().all(|path| path.starts_with(database)))
+    });
+    let setting = of_server.map(|(_, setting)| setting).or(of_file.map(|(_, setting)| setting))?;
+    Some(format!("{setting}, so that it syncs each write before it acknowledges it"))
 }
 
 fn unsynced<'a>(pairs: &[Pair<'a>]) -> impl Iterator<Item = &'a Act> {
@@ -60,4 +62,25 @@ fn unsynced<'a>(pairs: &[Pair<'a>]) -> impl Iterator<Item = &'a Act> {
         .iter()
         .filter_map(|pair| pair.ours)
         .filter(|act| matches!(act.fate, Some(Fate::Unsynced { is_acknowledged: true, .. })))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::compare::pairs;
+    use super::*;
+
+    #[test]
+    fn setting_of_a_database_must_explain_all_unsynced_files() {
+        let of = |paths: &[&str]| {
+            let fate = Some(Fate::Unsynced { is_lost: false, is_acknowledged: true });
+            let write = |path: &&str| {
+                let path = (*path).to_owned();
+                Act { kind: path.clone(), names: [path].into(), fate: fate.clone(), ..Act::default() }
+            };
+            let acts: Vec<Act> = paths.iter().map(write).collect();
+            setting(&pairs(&acts, None))
+        };
+        assert!(of(&["/log.db-wal", "/log.db"]).unwrap().contains("synchronous = FULL"));
+        assert_eq!([of(&["/log.db-wal", "/document"]), of(&["/document"]), of(&[])], [None, None, None]);
+    }
 }

@@ -41,7 +41,7 @@ impl Finding {
     }
 
     /// Returns the change that prevents it, if its story shows one: a setting of a store, or else the guard of its precedent.
-    pub(super) fn guard(&self) -> Option<String> {
+    pub fn guard(&self) -> Option<String> {
         let precedent = self.precedent()?;
         Some(self.comparison.as_ref()?.setting.clone().unwrap_or_else(|| precedent.to_string()))
     }
