@@ -70,7 +70,7 @@ const DECISIVE: [Reason; 8] = [
 ];
 
 /// The further reasons, the most telling first.
-const HELPFUL: [Reason; 13] = [
+const HELPFUL: [Reason; 14] = [
     (2, |step| step.act.is_request && step.is_near),
     // The reactions of the service.
     (2, |step| step.act.role == Role::Exit && step.differs()),
@@ -103,6 +103,8 @@ const HELPFUL: [Reason; 13] = [
     (4, |step| {
         step.act.label.is_empty() && (step.is_before && step.is_write() || step.is_near && step.act.role == Role::Read)
     }),
+    // Both orders of a race can have the same writes, as those of a cache, whose key resembles no table.
+    (4, |step| !step.act.label.is_empty() && step.is_write()),
 ];
 
 pub(super) fn decisive<'a>(plot: &Plot<'_>, pairs: &[Pair<'a>]) -> Vec<Pair<'a>> {
