@@ -124,6 +124,20 @@ fn service_that_dies_of_a_broken_connection_is_listed_with_its_story() {
 }
 
 #[test]
+fn length_of_a_list_is_not_taken_for_the_number_of_a_job() {
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/shop.py");
+    let text = format!(
+        "title = 'notes'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '2s', during = '3s' }}\n\
+         servers = [{{ name = 'db', kind = 'redis', options = {{ hz = 1 }} }}]\nspare = ['db', 'web']\n\
+         [[machines]]\nname = ['web', 'popper']\ncommand = 'python3 -S shop.py {{machine}}'\n\
+         files.'/shop.py' = '{source}'\nrestart = 'always'\n\
+         [[workload]]\nname = 'user'\nevery = '1s'\nrequest = {{ http = 'http://web:8000/orders/{{n}}', method = 'POST' }}"
+    );
+    let found = search(&text, &[FAIL_FAST, ("TUMULT_FOCUS", "RPOP")]);
+    assert_tells(&found, &["RPOP jobs", "its reply is lost", "- popper -> db RPUSH done"], &["again"]);
+}
+
+#[test]
 fn page_and_json_have_the_steps_of_both_runs() {
     let ran = search(&notes("reserves"), &[FAIL_FAST, ("CI", "false")]);
     let finding = findings(&ran)["list"][0].take();

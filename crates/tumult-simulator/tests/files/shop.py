@@ -82,6 +82,14 @@ def quiet_poller() -> None:
         poller()
 
 
+def popper() -> None:
+    db = connect()
+    while True:
+        if (job := ask(db, "RPOP jobs")) != "-1":
+            ask(db, "RPUSH done " + ask(db, f"GET job:{job}"))
+        time.sleep(0.3)
+
+
 def lookup() -> None:
     server, db = socket.create_server(("", 8000)), connect()
     while True:

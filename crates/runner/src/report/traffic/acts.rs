@@ -136,6 +136,11 @@ impl Act {
         matches!(self.role, Role::Write | Role::File(_)) && self.outcome != Outcome::Empty
     }
 
+    /// Returns whether a search has chosen it as a loss of a power cycle.
+    pub(super) const fn is_lost_change(&self) -> bool {
+        matches!(self.fate, Some(Fate::Unsynced { is_lost: true, .. }))
+    }
+
     /// Returns whether its sender has not got a success.
     pub(super) fn has_failed(&self) -> bool {
         matches!(self.outcome, Outcome::Failed(_) | Outcome::Unanswered)
@@ -250,6 +255,8 @@ impl Traffic<'_> {
             .collect();
         let names: VecSet<String> =
             all().flat_map(|step| step.names.iter().chain(&step.writes)).map(|name| (*name).to_owned()).collect();
+        // A write that has values of its own gets a count, such as the length of a list, and no ID.
+        let is_count = role == Role::Write && result.parse::<u64>().is_ok() && !values(&names, [&text]).is_empty();
         let (answered_at, fate) = self.fate(message, reply);
         let events = [Some(message), reply].into_iter().flatten().flat_map(|own| [Some(own.event), own.link.end]);
         Act {
@@ -266,7 +273,7 @@ impl Traffic<'_> {
             from: message.from,
             call: Some((message.link.to, message.link.port, message.link.connection)),
             kind: format!("{} {} {}", self.role_of(message.from), self.role_of(message.link.to), kinds.join(" ")),
-            values: values(&names, [&text, if error.is_none() { &result } else { "" }]),
+            values: values(&names, [&text, if error.is_none() && !is_count { &result } else { "" }]),
             places: self.view.recording.site(message.event).map(str::to_owned).into_iter().collect(),
             work: Some(work),
             is_request: own[0] == work && self.is_client(message.from) && self.is_to_service(first),
@@ -311,7 +318,9 @@ impl Traffic<'_> {
         let late = answered_at.filter(|_| is_slow(request) || is_slow(reply)).map(|at| Fate::Late(at - request.at));
         // The replies of a race wait for its end.
         let is_overdue = self.run.ended_at > reply.at + PATIENCE && self.run.listing.races.script.is_none();
-        let pending = (reply.link.end.is_none() && is_overdue).then_some(Fate::ReplyPending);
+        let failed = self.run.failure.as_ref().and_then(|failure| failure.process.as_deref());
+        let is_missed = is_overdue || failed == Some(self.view.name(request.from));
+        let pending = (reply.link.end.is_none() && is_missed).then_some(Fate::ReplyPending);
         (answered_at, if reply.link.is_lost { Some(Fate::ReplyLost) } else { late.or(pending) })
     }
 }

@@ -23,7 +23,7 @@ const FILES: [(&str, &str); 2] = [
 pub(super) fn pattern(plot: &Plot<'_>, pairs: &[Pair<'_>]) -> Option<Pattern> {
     let has_fault = |kind: FaultKind| plot.faults.iter().any(|outcome| outcome.fault.what.kind() == kind);
     let ours = || pairs.iter().filter_map(|pair| pair.ours);
-    let lost: Vec<&Act> = ours().filter(|act| matches!(act.fate, Some(Fate::Unsynced { is_lost: true, .. }))).collect();
+    let lost: Vec<&Act> = ours().filter(|act| act.is_lost_change()).collect();
     let is_last_write = |act: &Act| {
         act.role == Role::File(Action::Write) && plot.disturbed.is_some_and(|last| last.event() == act.event())
     };

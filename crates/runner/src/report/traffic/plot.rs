@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::acts::{self, Act, Fate, Role, call_at, distance, values};
+use super::acts::{self, Act, Role, call_at, distance, values};
 use super::conflicts::{Inquiry, Relation};
 use super::follow::{Seeds, common_values, marked, operation};
 use super::steps::Step;
@@ -68,7 +68,7 @@ impl Plot<'_> {
         let stop = self.faults.first().filter(|outcome| Stop::from(outcome.fault.what.kind()) != Stop::None);
         let is_hit = |act: &&Act| act.fate.is_some() && Some(act.at) <= stop.and_then(|stop| stop.injected_at);
         seeds.acts.extend(self.disturbed.filter(|_| !harmed.iter().any(is_hit)));
-        seeds.acts.extend(acts.iter().filter(|act| matches!(act.fate, Some(Fate::Unsynced { is_lost: true, .. }))));
+        seeds.acts.extend(acts.iter().filter(|act| act.is_lost_change()));
         let ours = operation(acts, &seeds, &common);
         let theirs = good.map(|(_, good)| {
             let acts = seeds.acts.iter().filter_map(|act| counterpart(act, good)).collect();
@@ -90,7 +90,8 @@ impl Plot<'_> {
                     act.at >= since && !usual.contains(&*act.kind) && involved.contains(&act.from) && !is_foreign
                 }
                 Role::Exit => act.at >= since && (act.has_failed() || involved.contains(&act.from)),
-                _ => act.work.is_some_and(|work| own.contains(&work)),
+                // A lost change can be part of a start.
+                _ => act.is_lost_change() || act.work.is_some_and(|work| own.contains(&work)),
             }
         };
         let theirs = theirs.map(|all| marked(all.into_iter().filter(|act| act.role != Role::Alarm), &common));
