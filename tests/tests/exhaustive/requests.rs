@@ -1,10 +1,11 @@
 //! Searches of requests, on a client that retries its payments.
 
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tumult_sim::net::{TcpListener, TcpStream};
-use tumult_sim::search::{Found, Search};
+use tumult_sim::search::{Check, Found, Search};
 use tumult_sim::time::{sleep, timeout};
 use tumult_sim::{Fault, Observed, Sim};
 
@@ -242,4 +243,16 @@ fn story_says_what_the_fault_has_done_to_the_request() {
         let line = |part: &str| report.lines().find(|line| line.contains(part) && line.contains("s  ")).expect(report);
         assert!(line("  fault  ").ends_with(effect) && line("shop -> bank  6 bytes").contains(" ** "), "{report}");
     }
+}
+
+#[test]
+fn story_costs_at_most_two_runs() {
+    let starts = AtomicU64::new(0);
+    let found = Search::new("payments").requests().fail_fast().jobs(1).check(Check::Off).run(|sim: &mut Sim| {
+        starts.fetch_add(1, Ordering::Relaxed);
+        payments(sim, 3, false);
+    });
+    let report = found.report().unwrap();
+    assert!(report.contains("** again **") && report.contains("replayed 3 times"), "{report}");
+    assert!(starts.into_inner() <= found.runs() + 3 + 2, "{report}");
 }
