@@ -106,7 +106,7 @@ fn fixed_failure_mode_fails_if_its_compaction_no_longer_happens() {
     project.run(&run, 0, &["fixed (1.1)"]);
 
     project.edit("notes.py", "draft = b'draft'", "draft = path");
-    project.edit("tumult-regressions/experiment__notes.findings.json", "\"kill\"", "\"power-loss\"");
+    project.edit("tumult-regressions/experiment__notes.findings.json", "\"shutdown\"", "\"power-loss\"");
     project.run(SEARCH, 1, &["it was accepted (clients retry) only for a harsher way"]);
 }
 
