@@ -140,8 +140,8 @@ fn lost_write_is_shown_with_its_file_and_its_line() {
         sim.fault(Fault::power_loss(store).at(SECOND * 3 / 2).lasting(SECOND / 10));
         sim.run();
     });
-    let write = "disk write /data/orders.log 6 bytes \"order\\n\"";
-    let parts =
-        [" HOW ", write, "not synced", "tests/executables/src/bin/store.rs:", "loses power", "/data/orders.log "];
+    let (request, write) = ("6 bytes \"order\\n\"", "write /data/orders.log");
+    let line = "tests/executables/src/bin/store.rs:";
+    let parts = [" HOW ", request, write, "not synced", line, "loses power", "/data/orders.log "];
     assert_in_order(found.report().unwrap(), &parts);
 }
