@@ -92,7 +92,7 @@ fn shell_shows_the_command_that_failed() {
 fn needed_fault_has_the_same_time_as_its_effect() {
     let found = run("origin.toml", restarted("[ ! -e /started ]"), &[("TUMULT_EXPLAIN", "10s")]);
     let line_with = |part: &str| found.report.lines().find(|line| line.contains(part)).expect(&found.report);
-    let time = line_with("db is killed").split_whitespace().find(|word| *word != "HOW").unwrap();
+    let time = line_with("db is killed").split_whitespace().find(|word| word.ends_with('s')).unwrap();
     assert!(line_with("kill db").trim_start().starts_with(&format!("t1 at {time} kill db")), "{}", found.report);
 }
 

@@ -58,6 +58,9 @@ impl<'a> Traffic<'a> {
         &self,
         good_run: impl FnOnce() -> Option<R>,
     ) -> Option<(Story, Vec<usize>)> {
+        if self.is_of_history() {
+            return None;
+        }
         let (steps, stopped) = (self.steps(), self.stopped());
         let acts = self.acts(&steps, &stopped);
         let plot = self.plot(&steps, &acts)?;

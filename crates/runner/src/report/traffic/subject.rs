@@ -57,17 +57,22 @@ impl Traffic<'_> {
         Some((own().filter(|n| steps[*n].writes.is_empty() && *n > failed).max_by_key(names_it)?, failed))
     }
 
+    /// Returns whether the failure is the violation of a history, which names its own operations.
+    pub(super) fn is_of_history(&self) -> bool {
+        let recording = self.view.recording;
+        let violation = recording.iter().position(|r| r.kind == Kind::Violation);
+        violation.and_then(|event| recording.get(recording.cause(event)?)).is_some_and(|cause| cause.kind == Kind::Note)
+    }
+
     /// Returns the process that has failed, or has reported a violation, and the time of that.
     pub(super) fn checker(&self) -> Option<(u32, Time)> {
         let (recording, failure) = (self.view.recording, self.run.failure.as_ref().filter(|it| !it.is_hang())?);
         Some(match recording.iter().enumerate().find(|(_, r)| r.kind == Kind::Violation) {
             Some((event, violation)) => {
-                // The violation of a history has its own operations.
-                let cause = recording.cause(event).and_then(|cause| recording.get(cause));
                 let mut earlier =
                     (0..event).rev().filter_map(|n| recording.get(n)).take_while(|r| r.at == violation.at);
                 let update = earlier.find(|r| r.kind == Kind::Observe);
-                (update.filter(|_| cause.is_none_or(|it| it.kind != Kind::Note))?.a_low(), violation.at)
+                (update.filter(|_| !self.is_of_history())?.a_low(), violation.at)
             }
             None => (self.view.names.iter().position(|it| Some(it) == failure.process.as_ref())? as u32, failure.at),
         })
