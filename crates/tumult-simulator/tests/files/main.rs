@@ -158,7 +158,7 @@ fn violated_hypothesis_is_shrunk_to_its_fault_and_replays() {
     found
         .assert_fails_with(&["(during the faults) writes succeed: the availability of `writes` is 0", "power-loss db"]);
     assert!(found.line("WHY").starts_with("1 fault of 3"), "{}", found.report);
-    assert!(found.report.contains("not true: writes succeed"), "{}", found.report);
+    assert!(found.report.contains("db loses power"), "{}", found.report);
     assert_eq!(found.journal(1).status, Status::Deviated);
 
     let token = found.line("REPLAY").strip_prefix("cargo tumult replay ").unwrap();

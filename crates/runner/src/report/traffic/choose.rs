@@ -19,6 +19,7 @@ struct Candidate<'a> {
     mark: Mark,
     is_required: bool,
     is_repetition: bool,
+    is_in_good_run: bool,
     /// Whether the failing run has it up to the centre, on the same side of a race.
     is_before: bool,
     /// Whether it belongs to the other side of a race.
@@ -104,7 +105,7 @@ const HELPFUL: [Reason; 14] = [
         step.act.label.is_empty() && (step.is_before && step.is_write() || step.is_near && step.act.role == Role::Read)
     }),
     // Both orders of a race can have the same writes, as those of a cache, whose key resembles no table.
-    (4, |step| !step.act.label.is_empty() && step.is_write()),
+    (4, |step| !step.act.label.is_empty() && step.is_in_good_run && step.is_write()),
 ];
 
 pub(super) fn decisive<'a>(plot: &Plot<'_>, pairs: &[Pair<'a>]) -> Vec<Pair<'a>> {
@@ -130,6 +131,7 @@ pub(super) fn decisive<'a>(plot: &Plot<'_>, pairs: &[Pair<'a>]) -> Vec<Pair<'a>>
             mark: pair.mark,
             is_required: is_disturbed(pair) || is_pinned(pair),
             is_repetition: pair.repeats.is_some(),
+            is_in_good_run: pair.theirs.is_some(),
             is_before: pair.ours.is_some() && n <= parting && !is_rival,
             is_rival,
             is_near: act.work == centre.work || !act.label.is_empty(),
