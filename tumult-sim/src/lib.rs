@@ -99,7 +99,7 @@
 //! | `programs` | runs unmodified programs: [`process::program`] |
 //! | `executables` | includes `programs`, and runs Linux executables: `process::command` |
 //! | `images` | includes `executables`, and runs container images: `process::image` |
-//! | `tokio` | includes `programs`, adds `process::tokio`, and implements tokio's I/O traits for streams |
+//! | `tokio` | includes `programs`, adds `process::tokio` and `Sim::flow`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
 //! | `proptest` | generates workloads from proptest strategies |
@@ -118,6 +118,8 @@ pub mod disk;
 pub mod experiments;
 pub mod failure_modes;
 pub mod fault;
+#[cfg(feature = "tokio")]
+pub mod flow;
 #[cfg(feature = "check")]
 pub mod history;
 pub mod invariant;

@@ -95,6 +95,10 @@ pub struct Observations {
     pub down: VecMap<u32, String>,
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
+    /// The passes of the flows without steps, each as its client, its number and whether it has succeeded.
+    pub whole_passes: Vec<(u32, u64, bool)>,
+    /// Whether the run may end once its flows work again, because no other check needs the rest of it.
+    pub may_end_early: bool,
     /// The state of the system after its workload, unless clients with and without flows have changed it.
     pub last_state: Option<LastState>,
     /// The time from which the run has waited for its background work before that state.
@@ -144,6 +148,8 @@ pub struct Flow {
     pub replies: VecMap<Question, Reading>,
     /// Whether the client has sent a write several times within one step.
     pub has_repetitions: bool,
+    /// Whether it is a Rust function. Its steps are then learned, and it may have assertions.
+    pub is_function: bool,
 }
 
 /// One request of a flow.
@@ -212,7 +218,33 @@ impl Answer {
     }
 }
 
+impl Reading {
+    /// Number of errors in a row from which data counts as unreadable. A stale connection of a pool can cause fewer.
+    pub const ATTEMPTS: usize = 3;
+}
+
+impl Step {
+    /// Adds a number to the words of each step that an earlier one has too.
+    pub fn numbered(mut steps: Vec<Self>) -> Vec<Self> {
+        for index in (0..steps.len()).rev() {
+            let earlier = steps[..index].iter().filter(|earlier| earlier.words == steps[index].words).count();
+            if earlier > 0 {
+                steps[index].words = format!("{} ({})", steps[index].words, earlier + 1);
+            }
+        }
+        steps
+    }
+}
+
 impl Flow {
+    /// A function gets the number of its pass plus this. Its numbers must differ from the serial IDs in its replies.
+    pub const FUNCTION_OFFSET: u64 = 100;
+
+    /// Returns the value of `n` in a pass.
+    pub const fn n(&self, pass: &Pass) -> u64 {
+        pass.number + if self.is_function { Self::FUNCTION_OFFSET } else { 0 }
+    }
+
     /// Returns the number of its last passes that decide whether it works.
     pub fn streak(&self) -> usize {
         Pass::streak(self.steps.len(), self.is_hurried)

@@ -168,7 +168,7 @@ impl Readers {
 
 impl Sim {
     /// Tells searches how to read the data of a `server`, so that they can compare it after a race or an interrupted
-    /// start. The presets of `tumult-servers` do this themselves.
+    /// start. The server presets do this themselves.
     ///
     /// `read` runs as an unmodified [`program`] on a machine of its own, so it can use a blocking client.
     ///

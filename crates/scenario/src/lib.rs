@@ -7,6 +7,7 @@ pub mod data;
 pub mod defect;
 pub mod experiments;
 pub mod fault;
+pub mod flows;
 #[cfg(feature = "check")]
 pub mod history;
 pub mod invariant;

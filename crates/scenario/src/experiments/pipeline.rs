@@ -118,9 +118,10 @@ impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
     fn run_phases(&mut self, epilogue: impl FnOnce(&mut Sim)) {
         self.x.start();
-        self.x.instruct_clients();
         if self.x.reference_schedule().is_some() {
-            self.follow_schedule(epilogue);
+            let (begin, triggers) = (self.warm_at() + self.x.declared.baseline, self.x.triggers().to_vec());
+            let during = begin..begin + self.x.declared.during;
+            self.x.follow_schedule(during, &triggers, epilogue);
         }
         self.in_phase(Phase::Baseline, Self::baseline);
         if !self.facts.failed_before_fault && !self.x.has_failed() {
@@ -138,20 +139,6 @@ impl Pipeline<'_, '_> {
         }
         // A failed run makes no further progress.
         self.facts.stopped_early = self.x.has_failed();
-    }
-
-    /// Makes a reference for a search. It has the triggers of DURING, but takes no samples and has no verdict.
-    fn follow_schedule(&mut self, epilogue: impl FnOnce(&mut Sim)) -> ! {
-        let during = self.warm_at() + self.x.declared.baseline;
-        if self.x.advance_in_schedule(during) {
-            let triggers = self.x.triggers().to_vec();
-            self.x.arm_triggers(&triggers);
-            let end = during + self.x.declared.during;
-            self.x.advance_in_schedule(end);
-            self.x.heal_faults();
-        }
-        epilogue(self.x);
-        self.x.fail_at(self.x.now(), Cause::Undecided { what: "the run is only a reference".into() })
     }
 
     /// Returns the end of the warm-up.
@@ -254,6 +241,7 @@ impl Pipeline<'_, '_> {
         self.wait_for_readings(self.times.end);
         self.judge_recovery(Time::MAX);
         epilogue(self.x);
+        self.x.conclude_flows();
         if self.x.requires_health {
             self.x.await_clients();
         }

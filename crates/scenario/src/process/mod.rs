@@ -30,6 +30,8 @@ pub use ordinary::{OrdinaryFault, OrdinaryMachine};
 #[cfg(feature = "executables")]
 pub use platform::require_executables;
 pub(crate) use platform::require_programs;
+#[cfg(feature = "tokio")]
+pub(crate) use program::current_thread_runtime;
 pub use program::{Program, program};
 #[cfg(feature = "tokio")]
 pub use program::{tokio, tokio_multi_thread, tokio_once};

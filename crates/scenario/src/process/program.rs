@@ -245,7 +245,7 @@ where
     F: AsyncFn() -> T + 'static,
     T: Debug + 'static,
 {
-    Program { has_one_tokio_thread: true, ..program(move || runtime().block_on(main())) }
+    Program { has_one_tokio_thread: true, ..program(move || current_thread_runtime().block_on(main())) }
 }
 
 /// Runs an async closure like [`tokio()`], but on the multi-threaded runtime of `#[tokio::main]`. Its tasks run in parallel,
@@ -280,11 +280,11 @@ pub fn tokio_once<F>(main: F) -> Program<impl Fn() -> F::Output + 'static>
 where
     F: Future<Output: Debug> + 'static,
 {
-    Program { has_one_tokio_thread: true, ..program(super::once(move || runtime().block_on(main))) }
+    Program { has_one_tokio_thread: true, ..program(super::once(move || current_thread_runtime().block_on(main))) }
 }
 
 #[cfg(feature = "tokio")]
-fn runtime() -> ::tokio::runtime::Runtime {
+pub(crate) fn current_thread_runtime() -> ::tokio::runtime::Runtime {
     start(::tokio::runtime::Builder::new_current_thread())
 }
 

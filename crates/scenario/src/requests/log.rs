@@ -42,7 +42,7 @@ pub struct Exchange {
     pub is_http: bool,
     /// Number of its bytes.
     pub len: usize,
-    /// These bytes, if a race can copy the request.
+    /// These bytes, if a race or a flow can copy the request.
     pub bytes: Vec<u8>,
     /// The messages that [answer](Pairing) these.
     pub reply: Option<Reply>,
@@ -141,6 +141,8 @@ pub(crate) struct Log {
     pub(crate) writes: u64,
     /// The routes whose bytes are kept.
     pub(crate) kept: VecSet<Route>,
+    /// The processes all of whose routes count among them.
+    pub(crate) kept_senders: VecSet<u32>,
 }
 
 impl Log {
@@ -161,7 +163,7 @@ impl Log {
         let decoded = connection.decoder.add([&write.bytes, &[]], false).map(|[messages, _]| messages);
         let mut new = connection.begun.take().unwrap_or_else(|| Exchange::begun_by(write));
         new.len += write.bytes.len();
-        let is_kept = self.kept.contains(&new.route());
+        let is_kept = self.kept.contains(&new.route()) || self.kept_senders.contains(&new.sender);
         if is_kept {
             new.bytes.extend(&write.bytes);
         }

@@ -2,11 +2,12 @@
 //!
 //! `log` collects the writes of the kernel's tap as the messages of a `decoder`. `pairing` gives each reply its request, and
 //! `transactions` groups them. A `pattern` of their words is the condition of a fault, and `rejection` has the errors with
-//! which a fault can answer.
+//! which a fault can answer. `http` reads the bytes that the log has kept.
 //!
 //! *Must never* change a run by reading it.
 
 mod decoder;
+pub mod http;
 mod log;
 mod pairing;
 mod pattern;

@@ -1,15 +1,17 @@
 //! Methods of [`Sim`] that let the system recover for an [audit](crate::audit), and collect its observations.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{PlannedFaultInternals as _, Process, Sim, SimConfig};
+use super::{PlannedFaultInternals as _, Process, Sim, SimConfig, SimInternals as _};
 use crate::audit::{Audit, Flow, LastState, Observations, Pass, Stop, Tolerance};
 use crate::data::Scope;
-use crate::fault::{Outcome, Profile, When};
+use crate::fault::{Fault, Outcome, Profile, When};
 use crate::timing::Sample;
 use tumult_base::{ProcessId, Time};
 use tumult_oracle::Schedule;
+use tumult_runtime::runtime::Cause;
 
 /// The number of failed starts in a row after which an audit backs off, and the delay that they then get.
 const FAILED_STARTS: usize = 3;
@@ -35,6 +37,8 @@ pub trait Clients {
 pub struct AuditState {
     /// The flows that clients have recorded themselves.
     pub flows: Vec<Flow>,
+    /// See [`Observations::whole_passes`].
+    pub(super) whole_passes: Vec<(u32, u64, bool)>,
     /// The ready-made servers on which the code under test relies.
     pub dependencies: Vec<Process>,
     /// These clients.
@@ -80,7 +84,7 @@ impl Sim {
     /// Runs until `limit`. Returns false if the run has failed, or if a server has failed to start for long enough.
     ///
     /// Starts take much real time, so a server that keeps failing gets a longer delay, as under an orchestrator.
-    pub(super) fn advance_in_audit(&mut self, limit: Time) -> bool {
+    pub(crate) fn advance_in_audit(&mut self, limit: Time) -> bool {
         let faults = self.fault_outcomes();
         let is_calm = !faults.iter().any(|it| it.fault.is_searched() && it.is_active());
         let patience =
@@ -110,14 +114,31 @@ impl Sim {
     }
 
     /// Tells the clients what the search wants of them.
-    pub(crate) fn instruct_clients(&self) {
+    pub(super) fn instruct_clients(&self) {
         self.audit.clients.iter().for_each(|clients| clients.instruct(&self.config));
+    }
+
+    /// Makes a reference for a search. It has the `triggers` of the time `during`, but takes no samples and has no verdict.
+    pub(crate) fn follow_schedule(
+        &mut self,
+        during: Range<Time>,
+        triggers: &[Fault],
+        epilogue: impl FnOnce(&mut Self),
+    ) -> ! {
+        if self.advance_in_schedule(during.start) {
+            self.arm_triggers(triggers);
+            self.advance_in_schedule(during.end);
+            self.heal_faults();
+        }
+        epilogue(self);
+        self.conclude_flows();
+        self.fail_at(self.now(), Cause::Undecided { what: "the run is only a reference".into() })
     }
 
     /// Runs a reference until `limit`, or until its last pass is due. Returns whether a pass is left.
     ///
     /// It looks only at the next pass, because the run may continue from a snapshot with other later ones.
-    pub(crate) fn advance_in_schedule(&mut self, limit: Time) -> bool {
+    fn advance_in_schedule(&mut self, limit: Time) -> bool {
         loop {
             let passes = self.config.search.schedule.iter().flat_map(|schedule| &schedule.passes);
             let next = passes.map(|pass| self.ready_at() + pass.at).filter(|at| *at > self.now()).min();
@@ -130,7 +151,7 @@ impl Sim {
     }
 
     /// Reads the data of all servers for the audit.
-    pub(super) fn keep_last_state(&mut self) {
+    pub(crate) fn keep_last_state(&mut self) {
         self.faults.period.before_audit = Some(self.count_writes());
         self.audit.last_state = Some(LastState { at: self.now(), dumps: self.read_data(|_| true, Scope::Rows) });
     }
@@ -198,6 +219,8 @@ impl Sim {
             calm_since: calm_since(faults).unwrap_or_default(),
             down,
             flows,
+            whole_passes: self.audit.whole_passes.clone(),
+            may_end_early: self.audit.may_skip_phases,
             last_state,
             settled_from: self.audit.settled_from,
             samples,

@@ -32,9 +32,13 @@ impl Sim {
     pub fn try_run(&mut self) -> Result<Report, Failure> {
         self.refuse_second_run();
         self.start();
-        self.arm_triggers_of_run();
-        if self.judge_recovery() {
-            self.until_clients_finish();
+        if self.flows.is_empty() {
+            self.take_triggers_of_run().inspect(|triggers| self.arm_triggers(triggers));
+            if self.judge_recovery() {
+                self.until_clients_finish();
+            }
+        } else {
+            self.run_flows();
         }
         self.settle();
         // A system that has lost its quorum need not meet its deadlines either.
@@ -71,6 +75,7 @@ impl Sim {
             self.liveness.states.note_values(&self.run);
         }
         self.boundary();
+        self.instruct_clients();
     }
 
     /// Decides whether work overlaps, once the start-up is over. Runs of models alone keep their traces.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{AuditState, Inspector, Process, RunHooks, SelectTest, Sim, Surprise};
 use crate::audit::Audit;
-use crate::data::{Data, DiskReader, Dumps, Scope};
+use crate::data::{Data, DiskReader, Scope};
 use crate::fault::Outcome;
 use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
@@ -99,20 +99,11 @@ pub trait SimInternals {
     /// Returns the options that the search has set.
     fn search_options(&self) -> &super::SearchOptions;
 
-    /// Reads the data of all servers for that audit.
-    fn keep_state_for_audit(&mut self);
-
     /// Returns the facts that a test can add to that audit.
     fn audit_state(&mut self) -> &mut AuditState;
 
-    /// Runs until `limit`. Returns false if the run has failed, or if a server has failed to start for long enough.
-    fn advance_in_audit(&mut self, limit: Time) -> bool;
-
     /// Runs until the data of a server is read. Returns `None` if it has no reader, or if the run fails.
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>>;
-
-    /// Does the same for all servers.
-    fn read_servers(&mut self, scope: Scope) -> Dumps;
 
     /// Lets searches compare the data that `read` finds on the disk of a machine.
     fn data_on_disk(&mut self, machine: Process, read: DiskReader);
@@ -268,24 +259,12 @@ impl SimInternals for Sim {
         &self.config.search
     }
 
-    fn keep_state_for_audit(&mut self) {
-        self.keep_last_state();
-    }
-
     fn audit_state(&mut self) -> &mut AuditState {
         &mut self.audit
     }
 
-    fn advance_in_audit(&mut self, limit: Time) -> bool {
-        Self::advance_in_audit(self, limit)
-    }
-
     fn read_server(&mut self, server: Process, scope: Scope) -> Option<Result<Data, String>> {
         self.read_data(|other| other == server.0, scope).remove(&server.0)
-    }
-
-    fn read_servers(&mut self, scope: Scope) -> Dumps {
-        self.read_data(|_| true, scope)
     }
 
     fn data_on_disk(&mut self, machine: Process, read: DiskReader) {

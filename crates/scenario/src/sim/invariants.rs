@@ -14,6 +14,36 @@ use tumult_runtime::runtime::intern_str;
 const STATE_LEN_MAX: usize = 400;
 
 impl Sim {
+    /// Declares a value that processes update and invariants read. It outlives the processes.
+    ///
+    /// # Panics
+    /// Panics if another observed value of the same type has the same name.
+    #[track_caller]
+    pub fn observe<T: Send + 'static>(&mut self, name: &'static str, value: T) -> Observed<T> {
+        let key = (std::any::type_name::<T>(), name);
+        assert!(
+            !self.observed.contains(&key),
+            "failed to observe `{name}`: another observed value of the type {} already has this name",
+            key.0
+        );
+        self.observed_as(key, tumult_runtime::runtime::is_own_client(std::panic::Location::caller().file()), value)
+    }
+
+    /// Declares an observed value by its type and its name. Reports omit the changes of one that `is_internal`.
+    pub(super) fn observed_as<T: Send + 'static>(
+        &mut self,
+        key: (&'static str, &'static str),
+        is_internal: bool,
+        value: T,
+    ) -> Observed<T> {
+        self.guard.resume();
+        self.observed.push(key);
+        self.run.world.borrow_mut().core.trace.observed(key.1, is_internal);
+        let state = Observed::new(self.observed.len() as u32 - 1, value);
+        self.liveness.states.declare(key.1, &state);
+        state
+    }
+
     /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.
     pub fn always<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
         self.hooks.check(&self.run, invariant.info, invariant.check, of, When::Always);

@@ -209,7 +209,7 @@ impl Sim {
 
     /// Declares an observed value without a name.
     fn observe_unnamed<T: Send + 'static>(&mut self, value: T) -> Observed<T> {
-        self.observed_as((std::any::type_name::<T>(), ""), value)
+        self.observed_as((std::any::type_name::<T>(), ""), false, value)
     }
 }
 

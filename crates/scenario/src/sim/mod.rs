@@ -11,6 +11,8 @@ mod crashes;
 mod disks;
 mod extras;
 mod faults;
+#[cfg_attr(not(feature = "tokio"), path = "no_flows.rs")]
+mod flows;
 mod hints;
 mod histories;
 mod hooks;
@@ -69,7 +71,7 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::invariant::{InvariantInfo, Observed};
+use crate::invariant::InvariantInfo;
 use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
 use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
@@ -138,6 +140,7 @@ pub struct Sim {
     config: SimConfig,
     extras: ExtraProcesses,
     audit: AuditState,
+    flows: flows::Flows,
     test_properties: crate::races::TestProperties,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
@@ -174,7 +177,7 @@ impl Sim {
     /// thread, so that they do not find the thread-locals of earlier runs.
     ///
     /// A thread can keep several simulations and run them in any order. The current simulation is the one that the test
-    /// most recently created, ran or gave an observed value: only the [`Observed`] values of that one are accessible.
+    /// most recently created, ran or gave an observed value: only the [observed](Self::observe) values of that one are accessible.
     pub fn new(seed: impl Into<Seed>) -> Self {
         Self::with_config(SimConfig { seed: seed.into(), ..SimConfig::default() })
     }
@@ -222,6 +225,7 @@ impl Sim {
             config,
             extras: ExtraProcesses::default(),
             audit: AuditState::default(),
+            flows: flows::Flows::default(),
             test_properties: crate::races::TestProperties::default(),
             observed: vec![],
             faults: faults::Faults::default(),
@@ -437,34 +441,6 @@ impl Sim {
         let mut world = self.run.world.borrow_mut();
         let (now, epoch_ns) = (world.now(), self.config.epoch_ns);
         world.processes.get_mut(process).clock.configure(now, epoch_ns, config);
-    }
-
-    // ---- invariants
-
-    /// Declares a value that processes update and invariants read. It outlives the processes.
-    ///
-    /// # Panics
-    /// Panics if another observed value of the same type has the same name.
-    #[track_caller]
-    pub fn observe<T: Send + 'static>(&mut self, name: &'static str, value: T) -> Observed<T> {
-        let key = (std::any::type_name::<T>(), name);
-        assert!(
-            !self.observed.contains(&key),
-            "failed to observe `{name}`: another observed value of the type {} already has this name",
-            key.0
-        );
-        self.observed_as(key, value)
-    }
-
-    #[track_caller]
-    fn observed_as<T: Send + 'static>(&mut self, key: (&'static str, &'static str), value: T) -> Observed<T> {
-        let is_internal = tumult_runtime::runtime::is_own_client(std::panic::Location::caller().file());
-        self.guard.resume();
-        self.observed.push(key);
-        self.run.world.borrow_mut().core.trace.observed(key.1, is_internal);
-        let state = Observed::new(self.observed.len() as u32 - 1, value);
-        self.liveness.states.declare(key.1, &state);
-        state
     }
 
     /// Returns the current virtual time.

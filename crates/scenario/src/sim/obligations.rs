@@ -53,6 +53,7 @@ impl Sim {
             histories,
             samplings,
             faults: _,       // see `record_faults`
+            flows: _,        // each pass records its result
             results: _,      // see `first_breach`
             slow_threads: _, // fails the run if it has no effect
             startup: _,      // fails the run unless each process becomes ready

@@ -74,7 +74,7 @@ impl Sim {
         is_over.then(|| self.hooks.checks.evaluations())
     }
 
-    fn clients(&self) -> Vec<ProcessId> {
+    pub(super) fn clients(&self) -> Vec<ProcessId> {
         self.run.world.borrow().processes.iter().filter(|(_, it)| it.is_client).map(|(id, _)| id).collect()
     }
 }

@@ -48,7 +48,7 @@ impl Sim {
     }
 
     /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.
-    pub(super) fn read_data(&mut self, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
+    pub(crate) fn read_data(&mut self, chosen: impl Fn(u32) -> bool, scope: Scope) -> Dumps {
         let mut dumps = self.extras.readers.read_disks(&self.run, &chosen, scope);
         let Some((program, result)) = self.extras.readers.program(chosen, scope) else { return dumps };
         self.extras.start(INSPECTOR, program);

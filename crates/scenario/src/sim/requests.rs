@@ -55,6 +55,7 @@ impl Sim {
     pub(super) fn tap_if_needed(&self) {
         let triggers = &self.faults.triggers;
         if self.config.needs_tap()
+            || !self.flows.is_empty()
             || self.faults.declared.iter().chain(triggers.plan.iter().flatten()).any(waits_for_request)
             || triggers.faults.iter().any(Fault::waits_for_request)
         {

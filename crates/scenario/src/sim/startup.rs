@@ -186,13 +186,14 @@ impl Sim {
             return self.start_up(present) && self.load(program) && self.end_start_up(&[program]);
         }
         let mut last = present;
-        if !self.startup.conditions.is_empty() || !self.startup.order.is_empty() {
+        if !self.startup.conditions.is_empty() || !self.startup.order.is_empty() || !self.flows.is_empty() {
             let first;
             (last, first) = last.into_iter().partition(|p| self.starts_last(*p));
             self.survey_start_up();
             if !self.start_up(first) || !self.end_start_up(&last) {
                 return false;
             }
+            last.retain(|client| !self.flows.processes().contains(client));
         } else {
             self.end_interruptions();
             self.redraw_after_start_up();
@@ -224,13 +225,13 @@ impl Sim {
     /// Takes the snapshot of the start-up, and then applies all that its continuations do not share. The processes `last` have
     /// not begun their work. Returns false if the run has failed.
     fn end_start_up(&mut self, last: &[Process]) -> bool {
-        // People read and edit plans, so their times are whole milliseconds.
-        self.startup.ended_at = Time::from_nanos(self.now().as_nanos().next_multiple_of(1_000_000));
-        if !self.advance_to(self.startup.ended_at) {
+        if !self.set_end_of_start_up() {
             return false;
         }
         self.end_survey_of_start_up();
-        if !self.await_first_passes() {
+        // The trial passes belong neither to the startup that a search disturbs, nor to the time for faults.
+        let is_tried = self.flows.is_empty() || self.try_flows() && self.set_end_of_start_up();
+        if !is_tried || !self.await_first_passes() {
             return false;
         }
         self.share_start_up(last);
@@ -250,11 +251,18 @@ impl Sim {
         true
     }
 
+    /// Advances to a whole millisecond, because people read and edit the times of plans. Returns false if the run has failed.
+    fn set_end_of_start_up(&mut self) -> bool {
+        self.startup.ended_at = Time::from_nanos(self.now().as_nanos().next_multiple_of(1_000_000));
+        self.advance_to(self.startup.ended_at)
+    }
+
     /// Returns whether a process waits for the end of the start-up.
     fn starts_last(&self, process: Process) -> bool {
         let Startup { conditions, order, .. } = &self.startup;
         let is_ordered = order.iter().any(|(p, others)| *p == process || others.contains(&process));
-        self.run.world.borrow().processes.get(process).is_client && !conditions.contains_key(&process) && !is_ordered
+        let is_client = self.run.world.borrow().processes.get(process).is_client;
+        is_client && !conditions.contains_key(&process) && !is_ordered || self.flows.processes().contains(&process)
     }
 
     /// Returns a process that `process` still waits for. `unstarted` is sorted.

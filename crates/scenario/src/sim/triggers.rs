@@ -68,14 +68,15 @@ impl Sim {
         self.config.plan.as_ref().or(self.faults.triggers.plan.as_ref())
     }
 
-    /// Arms the trigger of a failure mode that runs without phases.
-    pub(super) fn arm_triggers_of_run(&mut self) {
+    /// Takes the trigger of a failure mode that runs without phases, if it has one.
+    pub(super) fn take_triggers_of_run(&mut self) -> Option<Vec<Fault>> {
         let triggers = &mut self.faults.triggers;
-        if triggers.start == TriggerStart::DuringOrRun && (!triggers.faults.is_empty() || triggers.plan.is_some()) {
+        let is_due =
+            triggers.start == TriggerStart::DuringOrRun && (!triggers.faults.is_empty() || triggers.plan.is_some());
+        is_due.then(|| {
             triggers.start = TriggerStart::Past;
-            let faults = std::mem::take(&mut triggers.faults);
-            self.arm_triggers(&faults);
-        }
+            std::mem::take(&mut triggers.faults)
+        })
     }
 
     /// Returns whether each fault took effect, except for the drawn ones.

@@ -2,14 +2,15 @@
 
 use std::fmt::Display;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime;
+use tumult_scenario::flows;
 use tumult_sim::experiments::Phases;
-use tumult_sim::{Observed, Time, fault, time, trace, verdict};
+use tumult_sim::{Observed, Time, time, trace, verdict};
 
-use super::audit::PassState;
+use super::audit::{PassState, Sender};
 use super::definition::Client;
 use super::http::Role;
 use super::placeholders::Capture;
@@ -22,7 +23,7 @@ use super::{audit, jobs, verify};
 /// Sends requests until the end of POST. `post` is the duration of POST.
 pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: &Phases, post: Duration) {
     results.update(|results| {
-        for (number, begun) in std::mem::take(&mut results.waiting) {
+        for (number, begun) in std::mem::take(&mut results.flow.waiting) {
             let (at, value) = (time::now(), Err("a fault has ended its client".to_owned()));
             results.ended.push(Ended { number: Some(number), begun, at, took: at - begun, value, captures: vec![] });
         }
@@ -36,14 +37,13 @@ pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: 
     if let Some(effects) = &client.effects {
         jobs::run(effects, results);
     }
-    audit::answer_questions(client, results);
+    flows::answer_questions(&Sender { client, results });
 }
 
-/// Starts a request at each interval. A client that waited for each answer would send few requests during an outage, and
-/// so overrate the availability.
+/// Makes the setup, and repeats the flow.
 fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let every = client.every.0;
-    if !results.read(Results::is_set_up) {
+    if !results.read(|results| results.flow.is_set_up()) {
         let browser = results.read(|results| results.browser.clone());
         for request in &client.setup {
             let send = |given: &[_]| send(&mut Session::new(&browser, Role::Setup), request, 1, given);
@@ -59,36 +59,22 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             }
         }
     }
-    // The samples are taken at multiples of the interval, and fast answers should arrive between them.
-    let mut next = Instant::now() + every / 2;
-    while !results.read(|results| results.is_over) {
-        thread::sleep(next.saturating_duration_since(Instant::now()));
-        if results.read(|results| results.audit.script.borrow().is_some()) {
-            return audit::follow(client, results);
-        }
-        // Each further pass would recur in all references.
-        if results.read(|results| results.is_over && results.audit.is_questioned) {
-            break;
-        }
-        next = next.max(Instant::now()) + every / fault::load_factor();
-        if results.read(Results::rests) {
-            results.update(|results| results.audit.left_out += 1);
-            continue;
-        }
-        let follows_setup = audit::log_in_again(client, results);
-        let (number, begun, results) = (results.read(|results| results.begun + 1), time::now(), results.clone());
-        results.update(|results| {
-            results.begun = number;
-            results.waiting.insert(number, begun);
-        });
-        thread::spawn(move || {
-            let mut pass = results.read(|results| PassState::new(number, &results.captures, &results.browser));
-            pass.pass.follows_setup = follows_setup;
-            let flow = |_: &[_]| client.request.send(&mut pass).inspect_err(|it| judge(&results, number, it));
-            let ended = timed(&results, Some(number), begun, flow);
-            record(&results, ended, Some(pass));
-        });
-    }
+    flows::repeat(&Sender { client, results });
+}
+
+/// Sends the next pass on a thread of its own. A client that waited for each answer would send few requests during an outage,
+/// and so overrate the availability.
+pub(super) fn start_pass(client: &'static Client, results: &Observed<Results>) {
+    let follows_setup = audit::log_in_again(client, results);
+    results.update(|results| results.flow.begin_pass());
+    let (number, begun, results) = (results.read(|results| results.flow.begun), time::now(), results.clone());
+    thread::spawn(move || {
+        let mut pass = results.read(|results| PassState::new(number, &results.captures, &results.browser));
+        pass.pass.follows_setup = follows_setup;
+        let flow = |_: &[_]| client.request.send(&mut pass).inspect_err(|failed| judge(&results, number, failed));
+        let ended = timed(&results, Some(number), begun, flow);
+        record(&results, ended, Some(pass));
+    });
 }
 
 /// Keeps the first wrong reply, and counts those that only may be wrong.
@@ -124,8 +110,9 @@ fn record(results: &Observed<Results>, ended: Ended, pass: Option<PassState>) {
     count(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
     results.update(|results| {
         if let Some(number) = ended.number {
-            results.waiting.remove(&number);
-            results.audit.passes.extend(pass.map(|pass| (number, pass)));
+            results.flow.waiting.remove(&number);
+            pass.iter().for_each(|pass| results.learn_from(pass));
+            results.flow.passes.extend(pass.map(|pass| (number, pass)));
         }
         // The time is read again, because the list must be sorted by it.
         results.ended.push(Ended { at: time::now(), ..ended });

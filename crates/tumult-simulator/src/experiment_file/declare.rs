@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tumult_base::Key;
 use tumult_base::judge::Obligation;
+use tumult_base::{Key, ProcessId};
 use tumult_scenario::experiments::{ExperimentInternals as _, run_with_epilogue};
+use tumult_scenario::flows;
 use tumult_scenario::sim::SimInternals as _;
-use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::{Cause, Experiment, Failure, Fault, InvariantInfo, Observed, Sim, Time, process, time};
 
@@ -34,10 +34,8 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     let servers = system::declare(x, definition, file);
     surprises::forbid_early_crashes(x, definition);
     let others = consistency::declare(x, definition, &servers, Some(length));
-    let clients: BTreeMap<&str, _> = definition
-        .clients()
-        .map(|(_, it)| (&*it.name, add_client(x, it, post, definition.disks.config(definition.disk))))
-        .collect();
+    let clients: BTreeMap<&str, _> =
+        definition.clients().map(|(_, it)| (&*it.name, add_client(x, definition, it, post))).collect();
     definition.test.iter().for_each(|test| test.declare(x, definition));
     for invariant in &definition.invariants {
         invariant.declare(x, file);
@@ -57,16 +55,18 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
     }
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
-    audit::declare(x, definition, clients.values().cloned().collect());
+    audit::declare(x, definition, &clients.values().cloned().collect::<Vec<_>>());
 
     run_with_epilogue(x, |sim| {
         if sim.reference_schedule().is_some() {
             return audit::collect(sim, definition, &clients.values().collect::<Vec<_>>());
         }
         let audited: Vec<_> = clients.values().filter(|_| first.get().is_none()).collect();
-        audit::await_recovery(sim, &audited);
+        if let Some(audit) = sim.audit() {
+            flows::await_recovery(sim, &audited, audit.recovery());
+        }
         for results in clients.values() {
-            results.update(|results| results.is_over = true);
+            results.update(|results| results.flow.is_over = true);
         }
         definition.test.iter().for_each(|test| test.wait(sim));
         for results in clients.values() {
@@ -170,16 +170,23 @@ fn set_phases(x: &mut Experiment<'_>, definition: &Definition, phases: Phases) -
 }
 
 /// Declares the process of a client, its probes and its invariant.
-fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration, disk: DiskConfig) -> Observed<Results> {
+fn add_client(
+    x: &mut Experiment<'_>,
+    definition: &Definition,
+    client: &'static Client,
+    post: Duration,
+) -> Observed<Results> {
     let (name, every) = (&client.name, client.every.0);
-    let results = x.observe(name, Results::new(client));
+    let is_probe = definition.probes.iter().any(|probe| probe.name == *name);
+    let results = Results::new(client, ProcessId(x.processes().len() as u32), is_probe);
+    let results = x.observe(name, results);
     let (for_process, phases) = (results.clone(), x.phases());
     let program = process::program(move || client::run(client, &for_process, &phases, post)).shares_statics();
     let program = client.files.iter().fold(program, |program, (simulated, real)| program.file(simulated, real));
     let commands = client.requests().filter_map(|request| request.command.as_ref());
     let process = x.process(name, commands.fold(program, |program, command| program.executable(&command.0[0])));
     x.inner().executables.borrow_mut().incidents.requesters.push(process);
-    x.disk(process, disk);
+    x.disk(process, definition.disks.config(definition.disk));
     x.data_on_disk(process, crate::sqlite::read_disk);
     client.request.0.iter().for_each(|request| x.declare_timeout(process, request.timeout.0));
     for invariant in read_back::invariants(client) {

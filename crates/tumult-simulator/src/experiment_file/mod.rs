@@ -15,7 +15,7 @@
 //! | `http` | sends a request with the cookies of its client, and follows and judges its redirects |
 //! | `quoting` | encodes the values that one request captures for the next |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
-//! | `audit` | records the flows for the checks of `search = "auto"` |
+//! | `audit` | lets the library repeat and record the flows |
 //! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
 //! | `missing` | names the real files and variables that a machine lacks |
 //!

@@ -96,8 +96,8 @@ pub(super) fn invariants(client: &Client) -> impl Iterator<Item = Invariant<Resu
     client.judges_replies().then_some(WRONG_REPLY).into_iter().chain(of_reads.iter().copied())
 }
 
-fn verdict(Results { client, read_back, is_over, .. }: &Results, title: &str) -> Verdict {
-    if read_back.findings.is_none() && *is_over && [READ_BACK, UNCOUNTED.1].contains(&title) {
+fn verdict(Results { client, read_back, flow, .. }: &Results, title: &str) -> Verdict {
+    if read_back.findings.is_none() && flow.is_over && [READ_BACK, UNCOUNTED.1].contains(&title) {
         return violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done);
     }
     let found = read_back.all().find(|finding| finding.title == title);
@@ -129,8 +129,8 @@ pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Res
 /// # Errors
 /// Says why there is none.
 pub(super) fn acknowledged(results: &Observed<Results>, pause: Duration) -> Result<Vec<Sent>, String> {
-    let last = results.read(|results| results.begun);
-    while results.read(|results| results.waiting.range(..=last).next().is_some()) {
+    let last = results.read(|results| results.flow.begun);
+    while results.read(|results| results.flow.waiting.range(..=last).next().is_some()) {
         thread::sleep(pause);
     }
     results.read(|Results { client, ended, .. }| {

@@ -1,11 +1,11 @@
 //! [`Results`]: the answers that a client has got, and the figures that follow from them.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tumult_sim::Time;
+use tumult_scenario::flows::Record;
+use tumult_sim::{Process, Time};
 
-use super::audit;
+use super::audit::{PassState, steps};
 use super::definition::Client;
 use super::http::Browser;
 use super::placeholders::Capture;
@@ -15,16 +15,12 @@ use super::read_back::ReadBack;
 #[derive(Debug)]
 pub(super) struct Results {
     pub(super) client: &'static Client,
-    /// The number of requests that have begun.
-    pub(super) begun: u64,
-    /// The start of each request that has not ended, by its number.
-    pub(super) waiting: BTreeMap<u64, Time>,
+    pub(super) flow: Record<PassState>,
     /// The requests in the order in which they have ended.
     pub(super) ended: Vec<Ended>,
-    /// Whether all checks of hypotheses are over, so that no further request is needed.
-    pub(super) is_over: bool,
     pub(super) read_back: ReadBack,
-    pub(super) audit: audit::Record,
+    /// The time at which the setup was last repeated.
+    pub(super) logged_in_at: Option<Time>,
     /// The named groups of the setup.
     pub(super) captures: Vec<Capture>,
     pub(super) browser: Browser,
@@ -63,16 +59,15 @@ impl Window {
 }
 
 impl Results {
-    pub(super) fn new(client: &'static Client) -> Self {
-        let (waiting, read_back) = (BTreeMap::new(), ReadBack::default());
+    pub(super) fn new(client: &'static Client, process: Process, is_probe: bool) -> Self {
+        let mut flow = Record::new(process, steps::of(client), client.every.0);
+        flow.is_probe = is_probe;
         Self {
             client,
-            begun: 0,
-            waiting,
+            flow,
             ended: vec![],
-            is_over: false,
-            read_back,
-            audit: audit::Record::default(),
+            read_back: ReadBack::default(),
+            logged_in_at: None,
             captures: vec![],
             browser: Browser::new(client),
         }
@@ -80,7 +75,7 @@ impl Results {
 
     /// Returns the requests of a window, or `None` while one of them waits.
     pub(super) fn within(&self, window: Window) -> Option<Recent<'_>> {
-        if self.waiting.values().any(|begun| window.contains(*begun, Time::MAX)) {
+        if self.flow.waiting.values().any(|begun| window.contains(*begun, Time::MAX)) {
             return None;
         }
         let later = &self.ended[self.ended.partition_point(|ended| ended.at + window.length <= window.end)..];

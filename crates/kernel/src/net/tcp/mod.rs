@@ -199,7 +199,10 @@ impl Tcp {
         exists: bool,
         sizes: Sizes,
     ) -> io::Result<StreamId> {
-        let Common { config, ports, realism, .. } = &mut self.common;
+        let Common { config, ports, realism, tap, .. } = &mut self.common;
+        if let Some(tap) = tap {
+            tap.connected_at.insert(from.0, core.now);
+        }
         let joins = |ends: &[End; 2]| {
             ends.iter().any(End::is_live) && [[from, to], [to, from]].contains(&ends.each_ref().map(End::address))
         };

@@ -6,7 +6,7 @@ use super::end::State;
 use super::{Side, StreamId, Tcp};
 use crate::core::Core;
 use crate::time::Pending;
-use tumult_base::{ProcessId, Time};
+use tumult_base::{ProcessId, Time, VecMap};
 
 /// The state of the tap, while it is on.
 #[derive(Debug, Default)]
@@ -17,6 +17,10 @@ pub struct Tap {
     pub cue: Option<u32>,
     /// A second such cue, in a run that stages races. The tap then also copies the writes within a machine.
     pub cue_of_races: Option<u32>,
+    /// Further such cues, for the flows that follow their own requests.
+    pub cues_of_flows: Vec<u32>,
+    /// The last time at which each process has begun to open a connection.
+    pub connected_at: VecMap<ProcessId, Time>,
     /// Some bytes that an end will write, and those that replace them.
     replacements: Vec<(StreamId, [Vec<u8>; 2])>,
     /// An end whose stream is cut off at this length.
@@ -91,7 +95,7 @@ impl Side<'_> {
         }
         let (client, port) = if is_from_client { (self.id, self.peer.port) } else { (self.id.peer(), self.end.port) };
         tap.writes.push(Write { client, is_from_client, from, to, port, at: self.core.now, bytes });
-        for cue in tap.cue.into_iter().chain(tap.cue_of_races) {
+        for cue in tap.cue.into_iter().chain(tap.cue_of_races).chain(tap.cues_of_flows.iter().copied()) {
             self.core.deferred.cues.push(cue);
             self.core.deferred.agenda.defer();
         }

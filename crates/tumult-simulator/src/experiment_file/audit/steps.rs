@@ -9,15 +9,11 @@ use crate::experiment_file::request::sample_captures;
 /// Number of characters that the description of a long step keeps at each end.
 const SHOWN: usize = 32;
 
-pub(super) fn of(client: &Client) -> Vec<Step> {
+pub(in crate::experiment_file) fn of(client: &Client) -> Vec<Step> {
     let captures = own_captures(client);
     let values = Placeholders { machine: None, number: Some(1), captures: &captures };
-    let names: Vec<String> = client.request.0.iter().map(describe).collect();
-    let step = |(index, request): (usize, &Request)| Step {
-        words: match names[..index].iter().filter(|earlier| **earlier == names[index]).count() {
-            0 => names[index].clone(),
-            earlier => format!("{} ({})", names[index], earlier + 1),
-        },
+    let step = |request: &Request| Step {
+        words: describe(request),
         is_read: request.is_read(),
         status: request.status,
         redirects: false,
@@ -25,7 +21,7 @@ pub(super) fn of(client: &Client) -> Vec<Step> {
             .texts()
             .any(|(key, text)| !["expect", "headers"].contains(&key) && values.fill(text) != *text),
     };
-    client.request.0.iter().enumerate().map(step).collect()
+    Step::numbered(client.request.0.iter().map(step).collect())
 }
 
 /// Returns the named groups of a flow without those of its setup, each with a sample value.

@@ -17,7 +17,7 @@ pub(super) struct SingleFlow {
 
 /// Returns a run for each flow that works without the others. `whole` has all of them, and the settings `config`.
 pub(super) fn surveys(runner: &Runner<'_>, config: &SimConfig, whole: &RunOutcome) -> Vec<SingleFlow> {
-    let judge = runner.judge.as_ref().filter(|_| whole.listing.races.test.has_no_checks && whole.plan.is_empty());
+    let judge = runner.judge.as_ref().filter(|_| whole.listing.observations.may_end_early && whole.plan.is_empty());
     let independent = judge.map_or_default(|judge| judge.independent_clients(runner, config, whole));
     let flows = &whole.listing.observations.flows;
     let gains = |flow: &Flow| flows.len() > 1 || Pass::streak(flow.steps.len(), true) < flow.streak();

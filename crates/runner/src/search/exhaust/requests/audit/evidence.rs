@@ -9,6 +9,7 @@ use tumult_base::judge::{Ledger, Obligation};
 use tumult_oracle::{Place, Profile, Source};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
+const ADD_GET: &str = "read its data back with a later `GET`";
 const ADD_READ: &str = "read its data back in a later step, and mark reads other than `GET` with `only_reads = true`";
 
 /// Returns the obligation that an effect misses if it is out of sight. A declared check may see it.
@@ -59,9 +60,19 @@ impl Judge {
             fleeting.iter().any(|other| other.source == place.source && (place.source.is_reply() || other == *place))
         };
         for (write, places) in profile.evidence() {
-            let (words, is_refused) = (wording.step(write), wording.flow(write).steps[write.step].status >= Some(400));
-            if places.is_empty() && unseen == Obligation::Evidence && !is_refused {
-                ledger.miss(unseen, words, &|| format!("nothing shows whether `{words}` takes effect; {ADD_READ}"));
+            let (words, flow) = (wording.step(write), wording.flow(write));
+            match flow.steps[write.step].status {
+                _ if !places.is_empty() => {}
+                // A function has not said that it expects this status.
+                Some(status @ 400..) if flow.is_function => ledger.miss(unseen, words, &|| {
+                    format!("`{words}` is refused with {status} in each pass; correct it, or allow it by its words")
+                }),
+                Some(400..) => {}
+                _ if flow.is_function || unseen == Obligation::Evidence => ledger.miss(unseen, words, &|| {
+                    let advice = if flow.is_function { ADD_GET } else { ADD_READ };
+                    format!("nothing shows whether `{words}` takes effect; {advice}")
+                }),
+                _ => {}
             }
             let (gone, lasting): (Vec<&Place>, Vec<&Place>) = places.into_iter().partition(is_fleeting);
             for place in gone.into_iter().map(|place| wording.place(place)) {

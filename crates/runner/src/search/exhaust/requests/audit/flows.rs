@@ -1,11 +1,11 @@
 //! Finds the flows of a run. If its clients have recorded none, each kind of their requests is a flow of one step.
 
-use super::super::races::http::status;
 use super::super::shape::{ends_session, main_message, main_reply, only_prepares, outline};
 use tumult_base::message::Meaning;
 use tumult_base::{VecMap, fixed_words, is_value, shortened, stable_hash};
 use tumult_scenario::audit::{Answer, Flow, Pass, Reading, SAFE_METHODS, Step};
 use tumult_scenario::requests::Exchange;
+use tumult_scenario::requests::http::status;
 use tumult_scenario::sim::RunOutcome;
 
 /// Number of words that name a request, and of characters of a reply that are shown.

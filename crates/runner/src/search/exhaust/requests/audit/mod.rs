@@ -40,6 +40,8 @@ pub(super) struct Usual {
     flows: Vec<Flow>,
     /// Its data and its calls, unless its clients can follow a schedule.
     state: Option<Observation>,
+    /// The passes of its flows without steps.
+    whole_passes: Vec<(u32, u64, bool)>,
     statements: Statements,
     /// The first machine to which each client sends each step, by the index and the words of that step.
     machines: VecMap<(u32, usize, String), String>,
@@ -63,6 +65,7 @@ impl Usual {
             Self {
                 flows,
                 state,
+                whole_passes: observed.whole_passes.clone(),
                 statements: Statements::of(run),
                 machines,
                 ended: observed.down.keys().copied().collect(),

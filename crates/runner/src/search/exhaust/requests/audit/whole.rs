@@ -91,7 +91,9 @@ impl Judge {
             if usual.distinct == usual.succeeded { own.distinct } else { own.succeeded }
         };
         let kinds = || theirs.iter().filter(|(_, usual)| usual.succeeded > 0);
-        let is_usual_work = kinds().all(|(words, usual)| done(words, usual) == usual.succeeded)
+        // A later pass can make up for the requests of a failed one, but it has other data.
+        let is_usual_work = run.listing.observations.whole_passes == usual.whole_passes
+            && kinds().all(|(words, usual)| done(words, usual) == usual.succeeded)
             && ours.iter().all(|(words, own)| own.succeeded == 0 || kinds().any(|(usual, _)| usual == words));
         let differences = if is_usual_work {
             baseline.judge(&state, ours != theirs)

@@ -84,7 +84,8 @@ impl Wording<'_> {
         let write = difference.operation.filter(|write| write.client == question.operation.client);
         let history = pass.zip(write).and_then(|(pass, write)| {
             let end = if write.step < pass.acknowledged() { "succeeded" } else { "failed" };
-            pass.sent.get(write.step).map(|_| format!("for n = {}, `{}` {end}, and ", pass.number, self.step(write)))
+            let n = self.flow(write).n(pass);
+            pass.sent.get(write.step).map(|_| format!("for n = {n}, `{}` {end}, and ", self.step(write)))
         });
         let (history, read) = (history.unwrap_or_default(), self.step(question.operation));
         if question.round == Round::Retry {

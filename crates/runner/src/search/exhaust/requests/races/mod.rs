@@ -5,7 +5,6 @@
 //! - For its `verdict`, the oracle compares the `outcome` of a race with those of the serial orders.
 
 mod footprint;
-pub(super) mod http;
 mod outcome;
 mod scripts;
 mod staging;
@@ -219,7 +218,7 @@ fn gaps_of(workload: &Workload<'_>) -> VecSet<String> {
         let crowded =
             workload.units_of(kind).find(|it| it.origin == Origin::CrowdedRequest && workload.is_in_period(it));
         if let Some(unit) = crowded.filter(|_| workload.held(kind).is_none()) {
-            let request = http::words(workload.exchange(unit.start));
+            let request = scripts::words_of(workload.exchange(unit.start));
             gaps.insert(format!("`{request}` was not raced, because it never ran alone; send fewer requests"));
         }
         let calls = workload.held(kind).into_iter().flat_map(|unit| &unit.calls).map(|call| workload.exchange(*call));

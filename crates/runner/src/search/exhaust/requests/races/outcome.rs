@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use super::super::observed::{gaps, of_data};
-use super::http;
 use tumult_base::message::{self, Meaning, Verb};
 use tumult_base::{VecSet, fixed_words, shortened};
 use tumult_oracle::race::{self, OWN};
 use tumult_oracle::{Answer, Operation, Place, Question, Source};
 use tumult_scenario::races::{Ending, Script, Side, Work};
-use tumult_scenario::requests::Exchange;
+use tumult_scenario::requests::{Exchange, http};
 use tumult_scenario::sim::RunOutcome;
 
 /// Maximum number of characters of a reply in a report.

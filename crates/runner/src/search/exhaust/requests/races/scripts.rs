@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use super::super::distinct::describe;
+use super::super::shape::main_message;
 use super::footprint::{Footprint, touches_data};
-use super::http;
 use super::units::{Origin, Unit};
 use super::workload::Workload;
-use tumult_base::VecSet;
+use tumult_base::{VecSet, shortened};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::{Hold, Order, Party, RawRequest, Script, Work};
+use tumult_scenario::requests::{Exchange, http};
 
 /// The time that a side gets beyond twice its usual duration, for example to open a connection.
 const MARGIN: Duration = Duration::from_millis(150);
@@ -75,7 +76,7 @@ impl Workload<'_> {
         let (work, words) = match unit.origin {
             Origin::Request | Origin::CrowdedRequest => {
                 let request = RawRequest { route: first.route(), bytes: first.bytes.clone() };
-                (Work::Request(request), format!("`{}`", http::words(first)))
+                (Work::Request(request), format!("`{}`", words_of(first)))
             }
             Origin::Background => {
                 let call = unit.calls.iter().map(|call| self.exchange(*call)).find(|call| touches_data(call));
@@ -113,4 +114,11 @@ impl Workload<'_> {
         };
         all.filter(|it| sent.insert(&self.exchange(it.start).bytes)).take(PROBES_MAX).map(probe).collect()
     }
+}
+
+/// Describes a request, without its headers.
+pub(super) fn words_of(request: &Exchange) -> String {
+    const SHOWN: usize = 80;
+    let text = main_message(request).map_or("", |main| &main.text);
+    shortened(text.split(" HTTP/1.1").next().unwrap_or_default(), SHOWN)
 }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use super::super::contrast::{Given, contrast, item_of};
 use super::super::judge::{Anomaly, fails_for, record};
 use super::super::references::{run_plainly, unrecorded, varied};
+use super::is_race;
 use super::outcome::{Outcome, PROBES, results};
 use super::staging::Races;
-use super::{http, is_race};
 use crate::search::census::headline;
 use crate::search::runner::Runner;
 use tumult_base::VecSet;
@@ -19,6 +19,7 @@ use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::audit::Audit;
 use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::races::{Ending, Order, Party, Script, Side, Work};
+use tumult_scenario::requests::http;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 const SIDES: [Side; 2] = [Side::Held, Side::Rival];

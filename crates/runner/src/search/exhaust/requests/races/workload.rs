@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 
 use super::super::shape::{WORDS, has_synced, main_message, may_write, outline};
 use super::footprint::{Footprint, touches_data};
-use super::http;
 use super::units::{self, Origin, Unit};
 use tumult_base::message::Verb;
 use tumult_base::{OrderBy, VecMap, VecSet, is_value, words};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::Hold;
-use tumult_scenario::requests::{Exchange, Pattern};
+use tumult_scenario::requests::{Exchange, Pattern, http};
 use tumult_scenario::sim::RunOutcome;
 
 /// Number of the equal calls of one unit at which it is held.

@@ -4,20 +4,16 @@
 //! between its passes, and so sees all of its data.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use tumult_base::{ProcessId, VecMap};
-use tumult_scenario::audit::{Answer, Reading};
-use tumult_scenario::sim::SimInternals as _;
-use tumult_scenario::timing::{Expiry, Sample, Timing};
-use tumult_sim::data::{Row, Scope};
-use tumult_sim::{Observed, Sim, Time, time};
-
-use super::reads::{Replies, read_now};
-use super::{POLL, PassState, process_of};
-use crate::experiment_file::definition::Client;
-use crate::experiment_file::results::Results;
+use super::{Client, POLL, PassOf, Record, Replies, Sender, read, update};
+use crate::audit::{Answer, Reading};
+use crate::data::{Row, Scope};
+use crate::invariant::Observed;
+use crate::sim::{Sim, SimInternals as _};
+use crate::timing::{Expiry, Sample, Timing};
+use tumult_base::{ProcessId, Time, VecMap};
+use tumult_runtime::time;
 
 /// The reads of a client whose data expires.
 #[derive(Debug, Default)]
@@ -59,35 +55,37 @@ impl WatchedReads {
     }
 }
 
-/// Tells the client with this number which of its reads it must watch.
-pub(super) fn begin(results: &Observed<Results>, process: u32, timing: Option<&Timing>) {
+/// Tells a client which of its reads it must watch.
+pub(super) fn begin(client: &Observed<impl Client>, timing: Option<&Timing>) {
     let Some(timing) = timing else { return };
-    let own = timing.reads.iter().filter(|((client, _), _)| *client == process);
-    let expiries = own.map(|((_, step), expiry)| (*step, expiry.clone())).collect();
-    results.update(|results| results.audit.watched.expiries = expiries);
+    update(client, |record| {
+        let own = timing.reads.iter().filter(|((client, _), _)| *client == record.process.0);
+        record.watched.expiries = own.map(|((_, step), expiry)| (*step, expiry.clone())).collect();
+    });
 }
 
 /// Sends the reads of a client that are due for a sample, or for data that expires.
-pub(super) fn look(client: &'static Client, results: &Observed<Results>) {
-    let passes = || results.read(|results| results.audit.passes.values().cloned().collect::<Vec<PassState>>());
-    if results.read(|results| results.audit.watched.is_sample_due) {
-        let sample = read_now(client, results, &mut passes(), None);
-        results.update(|Results { audit, .. }| (audit.watched.sample, audit.watched.is_sample_due) = (sample, false));
+pub(super) fn look<S: Sender>(sender: &S) {
+    let client = sender.client();
+    let passes = || read(client, |record| record.passes.values().cloned().collect::<Vec<PassOf<S>>>());
+    if read(client, |record| record.watched.is_sample_due) {
+        let sample = sender.read(&mut passes(), true, None);
+        update(client, |Record { watched, .. }| (watched.sample, watched.is_sample_due) = (sample, false));
     }
-    let due = results.read(|Results { audit, .. }| {
-        let WatchedReads { expiries, next_look, .. } = &audit.watched;
+    let due = read(client, |record| {
+        let WatchedReads { expiries, next_look, .. } = &record.watched;
         let interval = expiries.values().map(|expiry| expiry.interval).min().filter(|_| time::now() >= *next_look)?;
         Some((expiries.keys().copied().collect::<Vec<usize>>(), time::now() + interval))
     });
     let Some((steps, next_look)) = due else { return };
-    results.update(|results| results.audit.watched.next_look = next_look);
-    for mut state in passes() {
+    update(client, |record| record.watched.next_look = next_look);
+    for mut pass in passes() {
         // Nothing was written in a pass without requests, so its absence is no expiry.
-        let (number, begun) = (state.pass.number, state.pass.sent.first().map(|sent| sent.start));
-        for ((step, _), reading) in read_now(client, results, std::slice::from_mut(&mut state), Some(&steps)) {
-            results.update(|Results { audit, .. }| {
+        let (number, begun) = (pass.as_ref().number, pass.as_ref().sent.first().map(|sent| sent.start));
+        for ((step, _), reading) in sender.read(std::slice::from_mut(&mut pass), true, Some(&steps)) {
+            update(client, |Record { watched, .. }| {
                 let (expiry, sighting) =
-                    (&audit.watched.expiries[&step], audit.watched.sightings.entry((step, number)).or_default());
+                    (&watched.expiries[&step], watched.sightings.entry((step, number)).or_default());
                 if expiry.is_gone(&reading) {
                     sighting.was_missed |= begun.is_none_or(|begun| time::now() < begun + expiry.lifetime);
                 } else if reading.answer == Answer::Expected {
@@ -99,31 +97,31 @@ pub(super) fn look(client: &'static Client, results: &Observed<Results>) {
 }
 
 /// Lets the client of a reference wait for its next pass.
-pub(super) fn sleep_until(client: &'static Client, results: &Observed<Results>, end: Instant) {
-    if results.read(|results| !results.audit.watched.expiries.is_empty()) {
-        look(client, results);
+pub(super) fn sleep_until(sender: &impl Sender, end: Instant) {
+    if read(sender.client(), |record| !record.watched.expiries.is_empty()) {
+        look(sender);
         while Instant::now() + POLL < end {
-            sleep(POLL);
-            look(client, results);
+            sender.sleep(POLL);
+            look(sender);
         }
     }
-    sleep(end.saturating_duration_since(Instant::now()));
+    sender.sleep(end.saturating_duration_since(Instant::now()));
 }
 
 /// Takes a sample at each of some `times` after now.
-pub(super) fn take_samples(sim: &mut Sim, clients: &[&Observed<Results>], times: &[Duration]) {
-    let (start, is_due) = (sim.now(), |results: &Results| results.audit.watched.is_sample_due);
+pub(super) fn take_samples<C: Client>(sim: &mut Sim, clients: &[&Observed<C>], times: &[Duration]) {
+    let (start, is_due) = (sim.now(), |record: &Record<C::Pass>| record.watched.is_sample_due);
     for time in times {
         if !sim.advance_in_audit(sim.now().max(start + *time)) {
             return;
         }
-        let (begun, dumps, mut replies) = (sim.now(), sim.read_servers(Scope::Rows), VecMap::new());
-        for results in clients {
-            let client = process_of(sim, results);
-            results.update(|Results { audit, .. }| audit.watched.is_sample_due = audit.is_idle);
-            while results.read(is_due) && sim.is_running(client) && sim.advance_in_audit(sim.now() + POLL) {}
-            let own = results.read(|results| results.audit.watched.sample.clone()).into_iter();
-            replies.extend(own.map(|((step, pass), reading)| ((client.0, step), (reading, pass.is_some()))));
+        let (begun, dumps, mut replies) = (sim.now(), sim.read_data(|_| true, Scope::Rows), VecMap::new());
+        for client in clients {
+            let process = read(client, |record| record.process);
+            update(client, |record| record.watched.is_sample_due = record.is_idle);
+            while read(client, is_due) && sim.is_running(process) && sim.advance_in_audit(sim.now() + POLL) {}
+            let own = read(client, |record| record.watched.sample.clone()).into_iter();
+            replies.extend(own.map(|((step, pass), reading)| ((process.0, step), (reading, pass.is_some()))));
         }
         let sample = Sample { period: begun..sim.now(), dumps, replies };
         sim.audit_state().samples.push(sample);
@@ -154,12 +152,11 @@ impl WatchedKeys {
     }
 
     /// Reads the servers whose time has come, or all if the workload `has_just_ended`.
-    pub(super) fn look(&mut self, sim: &mut Sim, clients: &[&Observed<Results>], has_just_ended: bool) {
-        let first = |Results { audit, .. }: &Results| {
-            audit.passes.values().find_map(|state| Some(state.pass.sent.first()?.start))
-        };
+    pub(super) fn look<C: Client>(&mut self, sim: &mut Sim, clients: &[&Observed<C>], has_just_ended: bool) {
+        let first =
+            |record: &Record<C::Pass>| record.passes.values().find_map(|pass| Some(pass.as_ref().sent.first()?.start));
         for server in &mut self.0 {
-            let Some(begun) = clients.iter().filter_map(|results| results.read(first)).min() else { return };
+            let Some(begun) = clients.iter().filter_map(|client| read(client, first)).min() else { return };
             if !has_just_ended && sim.now() < server.next_look {
                 continue;
             }

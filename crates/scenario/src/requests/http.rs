@@ -1,46 +1,51 @@
-//! The few facts about HTTP/1.1 that a race needs. They come from the bytes, so that a test needs no decoders.
-
-use super::super::shape::main_message;
-use tumult_base::shortened;
-use tumult_scenario::requests::Exchange;
+//! The few facts about HTTP/1.1 that races and flows need. They come from the bytes, so that a test needs no decoders.
 
 /// Returns whether a request only asks for data.
-pub(super) fn is_safe(request: &[u8]) -> bool {
+pub fn is_safe(request: &[u8]) -> bool {
     request.starts_with(b"GET /") || request.starts_with(b"HEAD /")
 }
 
 /// Returns whether a request is a write that can be repeated by definition.
-pub(super) fn is_idempotent(request: &[u8]) -> bool {
+pub fn is_idempotent(request: &[u8]) -> bool {
     request.starts_with(b"PUT /") || request.starts_with(b"DELETE /")
 }
 
 /// Returns a request whose reply will not be compressed.
-pub(super) fn uncompressed(request: &[u8]) -> Vec<u8> {
-    let lines = request.split_inclusive(|byte| *byte == b'\n');
-    lines.filter(|line| !line.to_ascii_lowercase().starts_with(b"accept-encoding:")).flatten().copied().collect()
+pub fn uncompressed(request: &[u8]) -> Vec<u8> {
+    without_header(request, b"accept-encoding:")
 }
 
-/// Describes a request, without its headers.
-pub(super) fn words(request: &Exchange) -> String {
-    const SHOWN: usize = 80;
-    let text = main_message(request).map_or("", |main| &main.text);
-    shortened(text.split(" HTTP/1.1").next().unwrap_or_default(), SHOWN)
+/// Returns an [uncompressed] request, after whose reply the server closes the connection.
+pub fn last_on_connection(request: &[u8]) -> Vec<u8> {
+    let request = without_header(&uncompressed(request), b"connection:");
+    let (line, rest) = request.split_at(request.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1));
+    [line, b"connection: close\r\n", rest].concat()
+}
+
+/// Removes the headers that begin with a text in lower case.
+fn without_header(request: &[u8], start: &[u8]) -> Vec<u8> {
+    let mut is_in_body = false;
+    let is_kept = |line: &&[u8]| {
+        is_in_body |= *line == b"\r\n";
+        is_in_body || !line.to_ascii_lowercase().starts_with(start)
+    };
+    request.split_inclusive(|byte| *byte == b'\n').filter(is_kept).flatten().copied().collect()
 }
 
 /// Returns the status of a reply; `None` in another protocol.
-pub(in crate::search::exhaust::requests) fn status(reply: &[u8]) -> Option<u16> {
+pub fn status(reply: &[u8]) -> Option<u16> {
     str::from_utf8(reply.strip_prefix(b"HTTP/1.")?.get(2..5)?).ok()?.parse().ok()
 }
 
 /// Returns the target of a redirect; empty for any other reply.
-pub(super) fn redirect(reply: &[u8]) -> &str {
+pub fn redirect(reply: &[u8]) -> &str {
     let text = str::from_utf8(reply).ok().filter(|_| matches!(status(reply), Some(300..400))).unwrap_or_default();
     let mut headers = text.lines().filter_map(|line| line.split_once(':'));
     headers.find(|(name, _)| name.eq_ignore_ascii_case("location")).map_or("", |(_, target)| target.trim())
 }
 
 /// Returns the body of a reply, or the whole reply of another protocol. Binary data counts as empty.
-pub(super) fn body(reply: &[u8]) -> String {
+pub fn body(reply: &[u8]) -> String {
     let text = str::from_utf8(reply).unwrap_or_default();
     let Some((head, mut rest)) = text.split_once("\r\n\r\n").filter(|_| status(reply).is_some()) else {
         return text.trim().into();
