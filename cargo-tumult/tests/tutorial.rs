@@ -138,7 +138,8 @@ fn libraries() -> Vec<(String, PathBuf)> {
         "base executables images interpose journal kernel linux oracle protocols runner runtime scenario".split(' ');
     let part = |name: &str| (format!("tumult-{name}"), built::checkout().join("crates").join(name));
     let others = ["tumult-macros", "tumult-marks", "tumult-check", "tumult-sim"].map(at_top_level);
-    parts.map(part).chain(others).collect()
+    let presets = ("tumult-presets".to_owned(), built::checkout().join("crates/tumult-presets"));
+    parts.map(part).chain(others).chain([presets]).collect()
 }
 
 fn at_top_level(name: &str) -> (String, PathBuf) {

@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 release=${1:?pass the commit of the latest release, which is RELEASE in .ci/steps}
-libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,images,interpose,journal,kernel,linux,oracle,protocols,runner,runtime,scenario})
+libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,images,interpose,journal,kernel,linux,oracle,protocols,runner,runtime,scenario,tumult-presets})
 
 if ! cargo deny --version >/dev/null 2>&1; then
   PATH=$(scripts/setup/conda.sh cargo-deny 0.19.0):$PATH
@@ -62,6 +62,6 @@ cp --parents --recursive --dereference --preserve=timestamps "${libraries[@]}" "
 cd "$target/libraries"
 sed -i '/^\[dev-dependencies\]/,/^\[/{/^\[dev-dependencies\]/d;/^\[/!d}; /^\[\[bench\]\]/,/^$/d' {tumult-*,crates/*}/Cargo.toml
 RUSTC_BOOTSTRAP=1 cargo update --quiet -Z direct-minimal-versions
-features=check,images,tokio,futures-io,proptest,protocols,regex,toon
+features=check,images,tokio,futures-io,proptest,protocols,regex,servers,toon
 RUSTC=$rustc CARGO_TARGET_DIR=$target "$(dirname "$rustc")/cargo" check --quiet --workspace --features "tumult-sim/${features//,/,tumult-sim/}"
 echo "The libraries compile with $("$rustc" --version) and their oldest dependencies."

@@ -83,6 +83,8 @@
 //! | [`net`], [`disk`] | sockets, mailboxes, RPC, packet rules; files that lose unsynced data at a power loss |
 //! | [`fault`] | faults, fault plans, and profiles from which faults are generated |
 //! | [`invariant`](mod@invariant) | conditions that must hold over observed state; code sites that must be reached |
+//! | `flow` | the result of a pass of `Sim::flow` (feature `tokio`) |
+//! | `servers` | presets of real servers, such as PostgreSQL (feature `servers`) |
 //! | [`data`] | the contents of servers, which searches compare |
 //! | `history` | recorded operations of clients, and checks of their consistency (feature `check`) |
 //! | [`experiments`], [`journal`] | experiments in six phases, and the evidence that they record |
@@ -99,6 +101,7 @@
 //! | `programs` | runs unmodified programs: [`process::program`] |
 //! | `executables` | includes `programs`, and runs Linux executables: `process::command` |
 //! | `images` | includes `executables`, and runs container images: `process::image` |
+//! | `servers` | includes `executables` and `protocols`, and adds the presets in `servers` |
 //! | `tokio` | includes `programs`, adds `process::tokio` and `Sim::flow`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
@@ -128,6 +131,8 @@ pub mod mem;
 pub mod net;
 pub mod process;
 pub mod search;
+#[cfg(feature = "servers")]
+pub mod servers;
 pub mod task;
 pub mod time;
 pub mod trace;

@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::http::Request;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
-use tumult_servers::Postgres;
+use tumult_sim::servers::Postgres;
 use tumult_sim::{Experiment, failure_mode, process};
 
 /// Two requests both find no refund, so the customer gets the money twice.

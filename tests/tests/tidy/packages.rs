@@ -12,7 +12,7 @@ pub(crate) const LIBRARY: &[&[&str]] = &[
     &["tumult-executables"],
     &["tumult-images"],
     &["tumult-scenario"],
-    &["tumult-runner"],
+    &["tumult-runner", "tumult-presets"],
     &["tumult-sim"],
 ];
 

@@ -13,20 +13,14 @@
 //! # Ok::<(), Error>(())
 //! ```
 
-mod error;
 mod etcd;
 mod http;
-mod mysql;
 mod nats;
-mod postgres;
-mod redis;
-mod stream;
 
-pub use error::Error;
-pub(crate) use error::number;
 pub use etcd::EtcdClient;
 pub(crate) use http::HttpClient;
-pub use mysql::MysqlClient;
 pub use nats::{NatsClient, NatsMessage};
-pub use postgres::PostgresClient;
-pub use redis::RedisClient;
+use tumult_presets::clients::stream;
+#[doc(inline)]
+pub use tumult_presets::clients::{Error, MysqlClient, PostgresClient, RedisClient};
+pub(crate) use tumult_presets::clients::{before_commit, number};

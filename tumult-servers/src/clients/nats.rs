@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::stream::{Stream, malformed};
-use super::{Error, number};
+use super::{Error, before_commit, number};
 
 /// The status of the answer to a request that no subscriber has received.
 const NO_RESPONDERS: u16 = 503;
@@ -42,14 +42,14 @@ impl NatsClient {
     pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
         let stream = Stream::connect(address, timeout)?;
         let mut client = Self { stream, inbox: String::new(), subscriptions: 0, messages: VecDeque::new() };
-        let line = client.line().map_err(Error::before_commit)?;
+        let line = client.line().map_err(before_commit)?;
         let info = line.strip_prefix("INFO ").and_then(|info| serde_json::from_str::<Value>(info).ok());
         let info = info.ok_or_else(|| malformed("NATS", format_args!("it begins with {line:?}")))?;
         // A broker draws a new ID at each start. Its end suffices, and keeps the lines of reports short.
         let broker = info["server_id"].as_str().unwrap_or_default();
         client.inbox = format!("_INBOX.{}.{}", &broker[broker.len().saturating_sub(8)..], info["client_id"]);
         let options = r#"{"verbose":false,"headers":true,"no_responders":true}"#;
-        client.stream.send(format!("CONNECT {options}\r\n").as_bytes()).map_err(Error::before_commit)?;
+        client.stream.send(format!("CONNECT {options}\r\n").as_bytes()).map_err(before_commit)?;
         Ok(client)
     }
 

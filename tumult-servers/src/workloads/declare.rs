@@ -114,7 +114,7 @@ impl Workload {
 
     fn check_values(&self, target: &Target, taken: &[String]) -> Result<(), String> {
         let Self { name, kind, guarantee, .. } = *self;
-        if !crate::servers::is_host_name(name) {
+        if !tumult_presets::is_host_name(name) {
             return Err("the name is part of host names, so expected a letter and then letters, digits or `-`".into());
         }
         let names = self.process_names();

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
+use tumult_presets::Product;
+
 use super::services::Templates;
 use super::{AppendClient, BankClient, Kind, Protocol, QueueClient, RegisterClient, SetClient};
 use crate::clients::Error;
@@ -199,7 +201,16 @@ impl From<&Servers> for Target {
     fn from(servers: &Servers) -> Self {
         let first = &servers.nodes()[0];
         match servers.sentinels() {
-            [] => Self::new(first.endpoint.protocol, servers.addresses()),
+            [] => {
+                let protocol = match Product::of(first) {
+                    Product::Postgres => Protocol::Postgres,
+                    Product::MariaDb => Protocol::Mysql,
+                    Product::Redis => Protocol::Redis,
+                    Product::Etcd => Protocol::Etcd,
+                    Product::Nats => Protocol::Nats,
+                };
+                Self::new(protocol, servers.addresses())
+            }
             sentinels => Self::sentinels(first.name(), sentinels.iter().map(Node::address)),
         }
     }

@@ -298,7 +298,7 @@ const CRATES: [&str; 9] =
 
 /// The packages whose code runs in processes: the clients of experiment files and of ready workloads, and the marks. Their
 /// folders have these full names, so that relative paths tell them from those of a user's packages.
-const OWN_CLIENTS: [&str; 3] = ["tumult-simulator", "tumult-servers", "tumult-marks"];
+const OWN_CLIENTS: [&str; 4] = ["tumult-simulator", "tumult-servers", "tumult-presets", "tumult-marks"];
 
 /// Omits the caller of an async runtime, which is no part of its tasks.
 fn within_task(frames: &[StackFrame]) -> &[StackFrame] {
@@ -419,7 +419,7 @@ mod tests {
         let registry = "/c/registry/src/index/tumult-servers-0.1.0/src/workloads/driver.rs";
         for own in [
             "tumult-simulator/src/experiment_file/declare.rs:87",
-            "/w/tumult-servers/src/etcd.rs",
+            "/w/crates/tumult-presets/src/etcd.rs",
             "/w/tumult-marks/src/site.rs",
             registry,
         ] {

@@ -5,8 +5,8 @@ mod shop;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tumult_servers::Postgres;
 use tumult_sim::fault::Condition;
+use tumult_sim::servers::Postgres;
 use tumult_sim::{Experiment, Fault, Verdict, failure_mode, invariant, process, violated};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use tumult_servers::clients::PostgresClient;
-use tumult_servers::{Postgres, Replication};
 use tumult_sim::process::command;
+use tumult_sim::servers::{Postgres, Replication};
 use tumult_sim::{Fault, Sim, process};
 
 use super::*;

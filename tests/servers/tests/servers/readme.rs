@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use tumult_servers::Redis;
 use tumult_sim::process;
+use tumult_sim::servers::Redis;
 
 use super::*;
 

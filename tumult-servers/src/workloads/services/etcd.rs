@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tumult_sim::check::transactions::ListOp;
 
 use super::{after_transfer, decode};
-use crate::clients::{Error, EtcdClient, number};
+use crate::clients::{Error, EtcdClient, before_commit, number};
 use crate::workloads::scripts::has_append;
 use crate::workloads::target::Connector;
 use crate::workloads::{AppendClient, BankClient, Kind, RegisterClient, SetClient, Workload};
@@ -66,7 +66,7 @@ impl Keys {
     /// Reads `keys` in one transaction. Returns their values, and the conditions that none of them has changed since.
     fn snapshot(&mut self, keys: &[u64]) -> Result<(Values, Vec<Value>), Error> {
         let ranges: Vec<_> = keys.iter().map(|key| json!({ "request_range": self.range_request(*key) })).collect();
-        let answer = self.etcd.call("kv/txn", &json!({ "success": ranges })).map_err(Error::before_commit)?;
+        let answer = self.etcd.call("kv/txn", &json!({ "success": ranges })).map_err(before_commit)?;
         let (mut values, mut conditions) = (Values::new(), vec![]);
         for (position, &key) in keys.iter().enumerate() {
             let pair = &answer["responses"][position]["response_range"]["kvs"][0];

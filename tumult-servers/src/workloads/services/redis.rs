@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tumult_sim::check::transactions::ListOp;
 
-use crate::clients::{Error, RedisClient, number};
+use crate::clients::{Error, RedisClient, before_commit, number};
 use crate::workloads::scripts::has_append;
 use crate::workloads::target::{Connector, Login, Service};
 use crate::workloads::{AppendClient, BankClient, Kind, QueueClient, RegisterClient, SetClient, Target, Workload};
@@ -142,13 +142,13 @@ impl SetClient for Primary {
 
 impl AppendClient for Primary {
     fn transact(&mut self, operations: &mut [ListOp]) -> Result<(), Error> {
-        self.redis.call(["MULTI"]).map_err(Error::before_commit)?;
+        self.redis.call(["MULTI"]).map_err(before_commit)?;
         for operation in &*operations {
             let queued = match *operation {
                 ListOp::Append { key, value } => self.redis.call(["RPUSH", &self.key(key), &value.to_string()]),
                 ListOp::Read { key, .. } => self.redis.call(["LRANGE", &self.key(key), "0", "-1"]),
             };
-            queued.map_err(Error::before_commit)?;
+            queued.map_err(before_commit)?;
         }
         let answers = if has_append(operations) { self.write(&["EXEC"]) } else { self.redis.call(["EXEC"]) }?;
         for (position, operation) in operations.iter_mut().enumerate() {

@@ -6,7 +6,7 @@ use tumult_sim::check::transactions::ListOp;
 use tumult_sim::process::{random_bool, random_duration};
 
 use super::after_transfer;
-use crate::clients::{Error, MysqlClient, PostgresClient, number};
+use crate::clients::{Error, MysqlClient, PostgresClient, before_commit, number};
 use crate::workloads::driver::sleep;
 use crate::workloads::target::{Connector, Login};
 use crate::workloads::{AppendClient, BankClient, Kind, Protocol, RegisterClient, SetClient, SqlIsolation, Workload};
@@ -149,10 +149,10 @@ impl Table {
         match self.begin().and_then(|()| body(self)) {
             Ok(()) => self.query("COMMIT").map(drop),
             Err(conflict @ Error::Aborted(_)) => {
-                self.query("ROLLBACK").map_err(Error::before_commit)?;
+                self.query("ROLLBACK").map_err(before_commit)?;
                 Err(conflict)
             }
-            Err(error) => Err(error.before_commit()),
+            Err(error) => Err(before_commit(error)),
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use tumult_sim::Sim;
-use tumult_sim::process::{Command, command};
+use tumult_scenario::process::{Command, command};
+use tumult_scenario::sim::Sim;
 
 use crate::installation::{Package, search};
 use crate::options::Options;
@@ -15,13 +15,7 @@ const PACKAGE: Package = Package {
     folders: Vec::new,
     install: "`apt install redis-server`, `dnf install valkey` or `conda install -c conda-forge redis-server`",
 };
-const ENDPOINT: Endpoint = Endpoint {
-    #[cfg(feature = "workloads")]
-    protocol: crate::workloads::Protocol::Redis,
-    prefix: "redis://",
-    port: 6379,
-    path: "",
-};
+const ENDPOINT: Endpoint = Endpoint { product: crate::Product::Redis, prefix: "redis://", port: 6379, path: "" };
 const SENTINEL: Endpoint = Endpoint { port: 26379, ..ENDPOINT };
 const RESERVED: &[&str] = &["port", "bind", "dir", "daemonize", "replicaof", "slaveof", "logfile", "loglevel"];
 const REPEATABLE: &[&str] = &["save", "client-output-buffer-limit", "rename-command", "user", "loadmodule", "include"];
@@ -32,7 +26,7 @@ const SENTINEL_REPEATABLE: &[&str] = &["rename-command", "known-replica", "known
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
-/// let cache = tumult_servers::Redis::new("cache").option("appendonly", "yes").declare(&mut sim);
+/// let cache = tumult_sim::servers::Redis::new("cache").option("appendonly", "yes").declare(&mut sim);
 /// assert_eq!(cache.url(), "redis://cache:6379");
 /// ```
 #[derive(Clone, Debug)]
@@ -130,13 +124,10 @@ impl Redis {
         };
         let primary = server(&self.name, "").ready_on_port(ENDPOINT.port);
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
-        #[cfg(feature = "workloads")]
-        {
-            let password = self.options.get("requirepass").map(str::to_owned);
-            crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
-                crate::dump::redis(at, scope, password.as_deref())
-            });
-        }
+        let password = self.options.get("requirepass").map(str::to_owned);
+        crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
+            crate::dump::redis(at, scope, password.as_deref())
+        });
         for name in self.names("replica", self.replicas) {
             let replica = server(&name, &format!("replicaof {} {}\n", self.name, ENDPOINT.port))
                 .ready_on_output("REPLICA sync: Finished with success");

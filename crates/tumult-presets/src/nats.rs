@@ -3,8 +3,8 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use tumult_sim::Sim;
-use tumult_sim::process::command;
+use tumult_scenario::process::command;
+use tumult_scenario::sim::Sim;
 
 use crate::installation::Package;
 use crate::options::Options;
@@ -12,13 +12,7 @@ use crate::servers::{Endpoint, Node, Servers, member_names};
 
 const PACKAGE: Package =
     Package { program: "nats-server", folders: || vec!["/usr/sbin".into()], install: "`apt install nats-server`" };
-const ENDPOINT: Endpoint = Endpoint {
-    #[cfg(feature = "workloads")]
-    protocol: crate::workloads::Protocol::Nats,
-    prefix: "nats://",
-    port: 4222,
-    path: "",
-};
+const ENDPOINT: Endpoint = Endpoint { product: crate::Product::Nats, prefix: "nats://", port: 4222, path: "" };
 const RESERVED: &[&str] = &["server_name", "listen", "host", "port", "cluster", "log_file", "logfile"];
 
 /// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with `JetStream` elects
@@ -26,7 +20,7 @@ const RESERVED: &[&str] = &["server_name", "listen", "host", "port", "cluster", 
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
-/// let nats = tumult_servers::Nats::new("nats").jetstream().declare(&mut sim);
+/// let nats = tumult_sim::servers::Nats::new("nats").jetstream().declare(&mut sim);
 /// assert_eq!(nats.url(), "nats://nats:4222");
 /// ```
 #[derive(Clone, Debug)]

@@ -5,8 +5,8 @@ mod tables;
 use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
-use tumult_sim::data::{Data, Row, Scope};
-use tumult_sim::{Process, Sim};
+use tumult_scenario::data::{Data, Row, Scope};
+use tumult_scenario::sim::{Process, Sim};
 
 use crate::clients::{Error, MysqlClient, PostgresClient, RedisClient};
 use tables::{Catalogue, Tables};

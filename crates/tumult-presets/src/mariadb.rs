@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use tumult_sim::Sim;
-use tumult_sim::process::command;
+use tumult_scenario::process::command;
+use tumult_scenario::sim::Sim;
 
 use crate::installation::Package;
 use crate::options::Options;
@@ -17,13 +17,8 @@ const PACKAGE: Package = Package {
     folders: || vec!["/usr/sbin".into(), "/usr/libexec".into()],
     install: "`apt install mariadb-server-core` or `dnf install mariadb-server`",
 };
-const ENDPOINT: Endpoint = Endpoint {
-    #[cfg(feature = "workloads")]
-    protocol: crate::workloads::Protocol::Mysql,
-    prefix: "mysql://root@",
-    port: 3306,
-    path: "/test",
-};
+const ENDPOINT: Endpoint =
+    Endpoint { product: crate::Product::MariaDb, prefix: "mysql://root@", port: 3306, path: "/test" };
 const RESERVED: &[&str] = &["port", "bind-address", "socket", "datadir", "log-error", "skip-networking"];
 /// Each run restores the whole log and the first pages of the pool, so both are small. The simulation has no
 /// asynchronous I/O.
@@ -47,7 +42,7 @@ const IN_BACKGROUND: &str =
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
-/// let db = tumult_servers::MariaDb::new("db").sql("CREATE TABLE orders (id bigint PRIMARY KEY)").declare(&mut sim);
+/// let db = tumult_sim::servers::MariaDb::new("db").sql("CREATE TABLE orders (id bigint PRIMARY KEY)").declare(&mut sim);
 /// assert_eq!(db.url(), "mysql://root@db:3306/test");
 /// ```
 #[derive(Clone, Debug)]
@@ -158,7 +153,6 @@ impl MariaDb {
         }
         let server = server.ready_on_output("ready for connections");
         let node = Node::declare(sim, &self.name, ENDPOINT, server);
-        #[cfg(feature = "workloads")]
         crate::dump::declare(sim, (node.process(), node.address()), |at, scope| {
             crate::dump::mariadb(at, scope, ["root", ""])
         });

@@ -15,7 +15,7 @@ impl Package {
     /// Returns the executable that the user has chosen, or else the installed one.
     #[track_caller]
     pub(crate) fn find(&self, chosen: Option<&Path>) -> PathBuf {
-        tumult_sim::process::require_executables();
+        tumult_scenario::process::require_executables();
         let Self { program, install, .. } = self;
         let wanted = chosen.unwrap_or(Path::new(program));
         let Some(found) = search(wanted, self.folders) else {

@@ -1,7 +1,7 @@
 //! The names, addresses and processes of declared servers.
 
-use tumult_sim::process::Command;
-use tumult_sim::{Process, Sim};
+use tumult_scenario::process::Command;
+use tumult_scenario::sim::{Process, Sim};
 
 /// The machines that `declare` added to a simulation.
 #[derive(Clone, Debug)]
@@ -62,11 +62,28 @@ pub struct Node {
 /// The port for clients, and the parts of a URL before and after the address.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Endpoint {
-    #[cfg(feature = "workloads")]
-    pub(crate) protocol: crate::workloads::Protocol,
+    pub(crate) product: Product,
     pub(crate) prefix: &'static str,
     pub(crate) port: u16,
     pub(crate) path: &'static str,
+}
+
+/// The software of a preset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the variants are the names of the presets")]
+pub enum Product {
+    Postgres,
+    MariaDb,
+    Redis,
+    Etcd,
+    Nats,
+}
+
+impl Product {
+    /// Returns the software of a server.
+    pub const fn of(node: &Node) -> Self {
+        node.endpoint.product
+    }
 }
 
 impl Node {
@@ -102,7 +119,8 @@ impl Node {
     }
 }
 
-pub(crate) fn is_host_name(name: &str) -> bool {
+/// Returns whether a server can have this name.
+pub fn is_host_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
 

@@ -7,8 +7,8 @@ use std::ffi::OsStr;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use tumult_sim::Sim;
-use tumult_sim::process::{Command, command};
+use tumult_scenario::process::{Command, command};
+use tumult_scenario::sim::Sim;
 
 use self::login::{Login, quoted};
 use self::migrations::Migration;
@@ -22,13 +22,8 @@ const PACKAGE: Package = Package {
     folders: || versioned_folders(Path::new("/usr")),
     install: "`apt install postgresql`, `dnf install postgresql-server` or `conda install -c conda-forge postgresql`",
 };
-const ENDPOINT: Endpoint = Endpoint {
-    #[cfg(feature = "workloads")]
-    protocol: crate::workloads::Protocol::Postgres,
-    prefix: "postgres://postgres@",
-    port: 5432,
-    path: "/postgres",
-};
+const ENDPOINT: Endpoint =
+    Endpoint { product: crate::Product::Postgres, prefix: "postgres://postgres@", port: 5432, path: "/postgres" };
 /// For `*`, glibc would ask netlink how to sort the two addresses, and each report would name this refused call.
 ///
 /// At each start, the server opens and closes as many descriptors as a process may use: by default 1,000.
@@ -55,7 +50,7 @@ const REPEATABLE: &[&str] = &["include", "include_dir", "include_if_exists"];
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
-/// let db = tumult_servers::Postgres::new("db").sql("CREATE TABLE orders (id bigint PRIMARY KEY)").declare(&mut sim);
+/// let db = tumult_sim::servers::Postgres::new("db").sql("CREATE TABLE orders (id bigint PRIMARY KEY)").declare(&mut sim);
 /// assert_eq!(db.url(), "postgres://postgres@db:5432/postgres");
 /// ```
 #[derive(Clone, Debug)]
@@ -185,7 +180,7 @@ impl Postgres {
     ///
     /// ```no_run
     /// # let mut sim = tumult_sim::Sim::new(1);
-    /// tumult_servers::Postgres::new("db").migrate(".", ["sqlx", "migrate", "run"]).declare(&mut sim);
+    /// tumult_sim::servers::Postgres::new("db").migrate(".", ["sqlx", "migrate", "run"]).declare(&mut sim);
     /// ```
     ///
     /// # Panics
@@ -223,14 +218,11 @@ impl Postgres {
             primary = primary.arg("--synchronous_standby_names=standby");
         }
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
-        #[cfg(feature = "workloads")]
-        {
-            let Login { user, password, database } = self.login.clone();
-            let user = if password.is_some() { "tumult_check".into() } else { user };
-            crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
-                crate::dump::postgres(at, scope, [&user, "", &database])
-            });
-        }
+        let Login { user, password, database } = self.login.clone();
+        let user = if password.is_some() { "tumult_check".into() } else { user };
+        crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
+            crate::dump::postgres(at, scope, [&user, "", &database])
+        });
         if self.standby.is_some() {
             // The files of a server that was shut down are a valid base backup.
             let standby = server

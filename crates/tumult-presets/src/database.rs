@@ -1,6 +1,6 @@
 //! [`Database`]: a server that the test declares itself, and that searches treat like a preset.
 
-use tumult_sim::{Process, Sim};
+use tumult_scenario::sim::{Process, Sim};
 
 use crate::dump;
 
@@ -9,7 +9,7 @@ use crate::dump;
 /// Searches then compare its data, and leave its startup alone.
 ///
 /// ```no_run
-/// use tumult_servers::Database;
+/// use tumult_sim::servers::Database;
 /// use tumult_sim::{Sim, process};
 ///
 /// let mut sim = Sim::new(1);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
-use tumult_sim::process::Command;
+use tumult_scenario::process::Command;
 
 use crate::installation;
 

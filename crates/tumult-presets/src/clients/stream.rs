@@ -8,14 +8,18 @@ use bytes::BytesMut;
 
 use super::Error;
 
+/// A connection, with the bytes that it has received.
 #[derive(Debug)]
-pub(super) struct Stream {
+pub struct Stream {
     socket: TcpStream,
-    pub(super) received: BytesMut,
+    /// The bytes that no message has used yet.
+    pub received: BytesMut,
 }
 
+#[expect(clippy::missing_errors_doc, reason = "each method fails if its connection does")]
 impl Stream {
-    pub(super) fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
+    /// Opens a connection.
+    pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
         let open = || {
             let address = address.to_socket_addrs()?.next().ok_or(io::ErrorKind::NotFound)?;
             let socket = TcpStream::connect_timeout(&address, timeout)?;
@@ -27,15 +31,13 @@ impl Stream {
         open().map_err(|error| Error::Refused(format!("failed to connect: {error}")))
     }
 
-    pub(super) fn send(&mut self, bytes: &[u8]) -> Result<(), Error> {
+    /// Sends all bytes.
+    pub fn send(&mut self, bytes: &[u8]) -> Result<(), Error> {
         Ok(self.socket.write_all(bytes)?)
     }
 
     /// Receives bytes until `parse` returns a message. `parse` removes the bytes that it has used.
-    pub(super) fn receive<T>(
-        &mut self,
-        mut parse: impl FnMut(&mut BytesMut) -> Result<Option<T>, Error>,
-    ) -> Result<T, Error> {
+    pub fn receive<T>(&mut self, mut parse: impl FnMut(&mut BytesMut) -> Result<Option<T>, Error>) -> Result<T, Error> {
         loop {
             if let Some(message) = parse(&mut self.received)? {
                 return Ok(message);
@@ -47,7 +49,7 @@ impl Stream {
     }
 
     /// Waits for more bytes. Returns `false` if the server has closed the connection.
-    pub(super) fn fill(&mut self) -> Result<bool, Error> {
+    pub fn fill(&mut self) -> Result<bool, Error> {
         let mut buffer = [0; 8192];
         loop {
             match self.socket.read(&mut buffer) {
@@ -63,6 +65,6 @@ impl Stream {
 }
 
 /// Returns the error for bytes that are no message of the `protocol`.
-pub(super) fn malformed(protocol: &str, reason: impl std::fmt::Display) -> Error {
+pub fn malformed(protocol: &str, reason: impl std::fmt::Display) -> Error {
     Error::Unexpected(format!("the answer is not in the protocol of {protocol}: {reason}; check the server's port"))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tumult_sim::data::{Data, Row, Scope};
+use tumult_scenario::data::{Data, Row, Scope};
 
 use super::ROWS_MAX;
 use crate::clients::{Error, number};

@@ -39,7 +39,7 @@ impl PostgresClient {
         let login =
             Authentication { user: value("user").unwrap_or_default(), password: value("password"), scram: None };
         frontend::startup_message(parameters.iter().copied().filter(|(key, _)| *key != "password"), &mut message)?;
-        client.exchange(&message, login).map_err(Error::before_commit)?;
+        client.exchange(&message, login).map_err(super::before_commit)?;
         Ok(client)
     }
 

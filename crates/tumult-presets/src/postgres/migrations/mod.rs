@@ -20,7 +20,7 @@ mod transaction;
 
 use std::path::{Path, PathBuf};
 
-use tumult_sim::process::Command;
+use tumult_scenario::process::Command;
 
 use self::annotations::Section;
 pub(super) use self::doubts::doubts;

@@ -3,8 +3,8 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use tumult_sim::Sim;
-use tumult_sim::process::command;
+use tumult_scenario::process::command;
+use tumult_scenario::sim::Sim;
 
 use crate::installation::Package;
 use crate::options::Options;
@@ -15,13 +15,7 @@ const PACKAGE: Package = Package {
     folders: Vec::new,
     install: "`apt install etcd-server` or `conda install -c conda-forge etcd`",
 };
-const ENDPOINT: Endpoint = Endpoint {
-    #[cfg(feature = "workloads")]
-    protocol: crate::workloads::Protocol::Etcd,
-    prefix: "http://",
-    port: 2379,
-    path: "",
-};
+const ENDPOINT: Endpoint = Endpoint { product: crate::Product::Etcd, prefix: "http://", port: 2379, path: "" };
 const RESERVED: &[&str] = &[
     "name",
     "data-dir",
@@ -39,7 +33,7 @@ const RESERVED: &[&str] = &[
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
-/// let etcd = tumult_servers::Etcd::new("etcd").nodes(3).option("election-timeout", 500).declare(&mut sim);
+/// let etcd = tumult_sim::servers::Etcd::new("etcd").nodes(3).option("election-timeout", 500).declare(&mut sim);
 /// assert_eq!(etcd.addresses(), ["etcd-1:2379", "etcd-2:2379", "etcd-3:2379"]);
 /// ```
 #[derive(Clone, Debug)]

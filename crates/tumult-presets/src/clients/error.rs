@@ -22,16 +22,6 @@ pub enum Error {
     Redirected(String),
 }
 
-impl Error {
-    /// Returns the error for an operation that has not sent its commit, and so has no effect.
-    pub(crate) fn before_commit(self) -> Self {
-        match self {
-            Self::Unknown(reason) => Self::Refused(reason),
-            certain => certain,
-        }
-    }
-}
-
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::Aborted(reason)
@@ -55,7 +45,18 @@ impl From<io::Error> for Error {
     }
 }
 
+/// Returns the error for an operation that has not sent its commit, and so has no effect.
+pub fn before_commit(error: Error) -> Error {
+    match error {
+        Error::Unknown(reason) => Error::Refused(reason),
+        certain => certain,
+    }
+}
+
 /// Parses a number of an answer.
-pub(crate) fn number<T: FromStr>(text: &str) -> Result<T, Error> {
+///
+/// # Errors
+/// Fails if the text is no such number.
+pub fn number<T: FromStr>(text: &str) -> Result<T, Error> {
     text.parse().map_err(|_| Error::Unexpected(format!("the server answered {text:?} instead of a number")))
 }

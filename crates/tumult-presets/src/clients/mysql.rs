@@ -44,7 +44,7 @@ impl MysqlClient {
     /// Returns an error if the server is unreachable, or does not accept the user.
     pub fn connect_as(address: &str, user: &str, password: &str, timeout: Duration) -> Result<Self, Error> {
         let mut client = Self(Stream::connect(address, timeout)?);
-        client.log_in(user, password).map_err(Error::before_commit)?;
+        client.log_in(user, password).map_err(super::before_commit)?;
         Ok(client)
     }
 
