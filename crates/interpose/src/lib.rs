@@ -39,8 +39,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub use linux::defined_names;
 #[cfg(answers_libc)]
 pub use linux::image::{
-    Image, WakerCall, WakerFunction, WakerKind, atomics, has_symbols, is_in_image, is_in_stub, observe_wakers,
-    offset_in_program, original_function, original_static, prepare, prepare_image, verify_panics,
+    Functions, Image, WakerCall, WakerFunction, WakerKind, atomics, has_symbols, is_in_image, is_in_stub,
+    observe_wakers, offset_in_program, original_function, original_static, prepare, prepare_image, verify_panics,
 };
 #[cfg(answers_libc)]
 pub use linux::{

@@ -1,5 +1,5 @@
-//! The states of failure modes, their symptoms and their pins. `planted` has the scenarios, and `habits` tests the use
-//! with other crates.
+//! The states of failure modes, their symptoms and their pins. `planted` has the scenarios, and `habits` and `insta_files`
+//! test the use with other crates.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -7,6 +7,7 @@
 mod child;
 mod habits;
 mod ids;
+mod insta_files;
 mod planted;
 
 use std::process::Command;

@@ -7,6 +7,7 @@ use tumult_interpose::{self as interpose, Real, errno, in_original, original_sta
 use tumult_runtime::runtime::{self, Cause, take_panic};
 
 use super::handler::{Failure, Handler, Registers};
+use super::insta;
 use crate::errno::Errno;
 use crate::thread::{Thread, me, simulated};
 use crate::{busy, races, wait};
@@ -113,6 +114,10 @@ pub(super) use c_name;
 pub(super) unsafe fn by_name(function: &'static Function, registers: &Registers) -> usize {
     in_original!(by_name(original_static(function), registers): unsafe fn(&'static Function, &Registers) -> usize);
     let result = if let Some(me) = simulated() {
+        if insta::makes_call(me, function.real.name()) {
+            // SAFETY: the arguments are the same.
+            return unsafe { for_insta(function, registers) };
+        }
         me.record_call(function.real.name());
         run(me, function.handler, registers)
     } else if let Some(real) = function.real.get() {
@@ -134,12 +139,32 @@ pub(super) unsafe fn by_name(function: &'static Function, registers: &Registers)
     }
 }
 
+/// Executes a function of libc as on a thread outside the simulation.
+///
+/// # Safety
+/// The same as for [`by_name`].
+#[cold]
+unsafe fn for_insta(function: &'static Function, registers: &Registers) -> usize {
+    if function.real.name() == c"getenv" {
+        // SAFETY: the argument of `getenv` is a C string.
+        let name = unsafe { CStr::from_ptr(registers[0] as *const _) };
+        return insta::real_variable(name.to_bytes()).map_or(0, |value| value.as_ptr() as usize);
+    }
+    // SAFETY: the arguments are the same.
+    interpose::outside(|| unsafe { by_name(function, registers) })
+}
+
 /// Executes a system call of the current simulated thread, with the result and the `errno` of libc's `syscall`.
 ///
 /// # Safety
 /// The arguments keep the contract of the system call.
 pub(super) unsafe fn by_number(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
     let me = me().expect("only simulated threads have these hooks");
+    // The function `read` arrives here too.
+    if number == libc::SYS_read && insta::is_asserting(me) {
+        // SAFETY: the arguments are those of the caller.
+        return interpose::outside(|| unsafe { libc::syscall(number, a, b, c) });
+    }
     let result = if let Some((name, handler)) = super::table::find(number) {
         me.record_call(&name["SYS_".len()..]);
         run(me, handler, &[a, b, c, d, e, f, 0])

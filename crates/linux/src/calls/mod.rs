@@ -24,6 +24,7 @@ pub(super) mod functions;
 pub(super) mod futex;
 mod handler;
 mod identity;
+mod insta;
 mod interfaces;
 mod ioctl;
 pub(super) mod limits;
@@ -79,6 +80,10 @@ pub(super) static ANSWERS: Hooks = Hooks {
 static HOSTING: Hosting = Hosting {
     pthread_create: functions::threads::pthread_create,
     monotonic_ns: || {
+        // insta reads the clock only to limit the time for a diff.
+        if me().is_some_and(insta::is_asserting) {
+            return Some((0, 0));
+        }
         // A recorded run notes each read of the clock, which this path does not do.
         let mut world = runtime::try_current()?.world.try_borrow_mut().ok().filter(|w| !w.core.trace.records())?;
         runtime::read_clock(&mut world, |clock, now| {

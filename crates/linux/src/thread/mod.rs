@@ -119,6 +119,8 @@ pub(crate) struct Thread {
     /// Whether it has read from a socket pair since its last wait. It may then be about to forward a signal
     /// notification.
     pub(crate) has_read_pair: Cell<bool>,
+    /// Whether it has begun a snapshot assertion, and has made no other call since.
+    pub(crate) may_be_in_insta: Cell<bool>,
     pub(crate) watch: Watch,
 }
 
@@ -213,6 +215,7 @@ impl Thread {
             is_late: Cell::new(false),
             calls: stalls::Calls::default(),
             has_read_pair: Cell::new(false),
+            may_be_in_insta: Cell::new(false),
             watch: Watch::default(),
         })
     }

@@ -13,6 +13,7 @@
 //! - [`executable`]: the contents of an image, and the words that depend on its address
 //! - [`area`]: the memory of the images
 //! - [`atomics`]: changes of the code, with which a thread watches its atomic operations
+//! - [`functions`]: finds functions on the stack by their symbols
 //! - [`wakers`]: observation of async tasks, in all images
 
 mod area;
@@ -20,6 +21,7 @@ pub mod atomics;
 mod counters;
 mod executable;
 mod file;
+mod functions;
 mod original;
 mod unwind;
 mod wakers;
@@ -28,6 +30,7 @@ use std::ffi::{CString, c_char, c_int};
 
 use area::Area;
 pub use file::has_symbols;
+pub use functions::Functions;
 pub use original::{original_function, original_static};
 pub use unwind::verify_panics;
 pub use wakers::{WakerCall, WakerFunction, WakerKind, observe_wakers};

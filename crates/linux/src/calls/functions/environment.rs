@@ -10,6 +10,7 @@ use std::ffi::{CStr, CString, c_char, c_int};
 use super::spawn::{Texts, read_texts};
 use crate::calls::entry::{Function, by_name};
 use crate::calls::handler::handler;
+use crate::calls::insta;
 use crate::errno::Errno;
 use crate::identity::{self, Environment};
 use crate::memory::Ptr;
@@ -38,8 +39,9 @@ pub(super) unsafe extern "C" fn getenv(name: *const c_char) -> *const c_char {
 
 /// Returns the value of a variable, or null.
 pub(super) fn variable(me: &Thread, name: Ptr<u8>) -> Result<Ptr<c_char>, Errno> {
-    let identity = me.process.identity.borrow();
-    Ok(identity.environment.get(&name.string(me)?).map_or(Ptr::NULL, |value| Ptr::from_raw(value.as_ptr())))
+    let (name, identity) = (name.string(me)?, me.process.identity.borrow());
+    let value = insta::begin_assertion(me, &name).or_else(|| identity.environment.get(&name));
+    Ok(value.map_or(Ptr::NULL, |value| Ptr::from_raw(value.as_ptr())))
 }
 
 pub(super) fn setenv(me: &Thread, name: Ptr<u8>, value: Ptr<u8>, overwrite: c_int) -> Result<(), Errno> {

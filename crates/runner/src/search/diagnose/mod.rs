@@ -41,6 +41,9 @@ const SUSPECTS_FACTOR: u32 = 3;
 /// Up to this many faults that never became due are listed one by one.
 const NEVER_DUE: usize = 3;
 
+/// The beginning of insta's panic message.
+const SNAPSHOT_MISMATCH: &str = "snapshot assertion ";
+
 /// Describes the faults of a plan and their outcomes. Workloads may declare many faults that wait for a point in the
 /// code. To keep the few injected faults visible, the others are only counted when there are many.
 fn describe_faults(faults: &[Outcome]) -> Vec<String> {
@@ -313,6 +316,10 @@ impl Diagnosis<'_> {
             why.push(
                 "this run passes with the realism `typical`, so the failure may depend on behaviour that is very rare on Linux".into(),
             );
+        }
+        // A passing run withdraws the new snapshot that the failing one has stored for review.
+        if matches!(&failure.cause, Cause::Panic { message, .. } if message.starts_with(SNAPSHOT_MISMATCH)) {
+            self.determinism.runner.run_one(&case.config, false, Padding::NONE);
         }
         let details = &Details { hints, start_up_hints, why, ..details.clone() };
         let trace = failure.is_reproducible().then_some(case.trace);

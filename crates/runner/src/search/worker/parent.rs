@@ -7,12 +7,14 @@ use std::os::unix::fs::FileExt as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, ExitStatus};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::wire::RunRequest;
 use super::{SearchPosition, event_ring, link, wire};
 use crate::search::environment::CHILD;
+use crate::search::session::wall_clock;
 use tumult_base::Time;
 use tumult_interpose::fork::{self, Ending};
 use tumult_kernel::trace::TraceHash;
@@ -29,6 +31,15 @@ pub(super) const REPEAT: &str = "failed to reuse a prepared disk: its inputs dif
                                  pass the same arguments and files to `prepare` in each run of a seed";
 /// Maximum number of these repetitions of one run. Each follows the preparation of one disk.
 const REPETITIONS_MAX: usize = 32;
+
+/// Maximum number of lines of the test function's own output that a report shows.
+const PRINTED_LINES_MAX: usize = 200;
+
+/// The variable that tells insta which processes belong to one run of the tests. `cargo insta review` offers only the inline
+/// snapshots of the last run.
+const INSTA_RUN: &str = "NEXTEST_RUN_ID";
+static INSTA_RUN_ID: LazyLock<String> =
+    LazyLock::new(|| std::env::var(INSTA_RUN).unwrap_or_else(|_| format!("{:020}", wall_clock())));
 
 /// A process that makes runs on request.
 #[derive(Debug)]
@@ -57,6 +68,7 @@ impl Worker {
         // The test harness reads the terminfo description of the terminal; its size would shift all later heap
         // addresses.
         command.args(arguments).env(CHILD, parent_marker(std::process::id())).env("TERM", "dumb");
+        command.env(INSTA_RUN, &*INSTA_RUN_ID);
         command.stdin(OwnedFd::from(theirs)).stdout(outputs.0).stderr(outputs.1);
         if forks {
             // Nobody would see the worker's own notes on missing features. Its runs report an error.
@@ -131,7 +143,11 @@ impl Worker {
         self.receive(&mut piece)?;
         match decode(ending) {
             Ending::Exited(0) if !answer.is_empty() => {
-                wire::read(&answer)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+                let mut outcome = wire::read(&answer)?.ok_or(io::ErrorKind::UnexpectedEof)?;
+                if request.record && matches!(outcome.failure, Some(Failure { cause: Cause::Panic { .. }, .. })) {
+                    outcome.executables.output.extend(printed_lines(&said));
+                }
+                Ok(outcome)
             }
             Ending::ForkFailed(error) => Err(io::Error::from_raw_os_error(error)),
             other => Ok(cut_short(request, other, said, &piece)),
@@ -238,6 +254,14 @@ fn cut_short(request: &RunRequest, ending: Ending, said: String, memory: &[u8]) 
         recording: request.record.then_some(known.recording),
         ..RunOutcome::failed(request.seed_of_run(), cause, at)
     }
+}
+
+/// Returns the last lines that a run has printed outside the simulation, such as the diff of a snapshot.
+fn printed_lines(output: &str) -> Vec<String> {
+    let lines: Vec<&str> = output.trim_end().lines().collect();
+    let omitted = lines.len().saturating_sub(PRINTED_LINES_MAX);
+    let note = (omitted > 0).then(|| format!("({omitted} earlier lines are not shown)"));
+    note.into_iter().chain(lines[omitted..].iter().map(|line| (*line).to_owned())).collect()
 }
 
 /// Returns the failure if the run crashed.

@@ -27,7 +27,8 @@ pub struct ExecutablesOutcome {
     pub crashes: Vec<String>,
     /// The numbers of the processes of these crashes, and their times.
     pub crashed: Vec<(u32, Time)>,
-    /// The last output of each process if the run also hangs, and otherwise the relevant output of the servers.
+    /// The last output of each process if the run also hangs, and otherwise the relevant output of the servers. After
+    /// a panic in an isolated run, the output of the test function follows.
     pub output: Vec<String>,
     /// The lines that describe the servers which do not answer, with their stacks.
     pub stuck: Vec<String>,
