@@ -9,7 +9,7 @@ use std::io::Write as _;
 use std::sync::OnceLock;
 
 use libc::pthread_key_t;
-use tracing::dispatcher::{Dispatch, get_default, set_global_default};
+use tracing::dispatcher::{Dispatch, get_default, has_been_set, set_global_default};
 use tracing::subscriber::NoSubscriber;
 
 use super::thread::me;
@@ -60,16 +60,20 @@ impl Statics {
         let arguments = self.arguments.take();
         self.argument_list.replace(self.image.construct(&arguments));
         self.arguments.replace(arguments);
+        let listener = runtime::LentListener::of_this_thread();
         self.image.call(|| {
             // std numbers the threads of each image. Its locks need numbers that are unique within the image.
             drop(std::thread::current());
-            runtime::begin_image();
+            runtime::begin_image(listener);
         });
     }
 
     /// Returns the `tracing` subscriber that the program has installed for all its threads.
     pub(super) fn subscriber(&self) -> Option<Dispatch> {
         static PLACE: OnceLock<Option<usize>> = OnceLock::new();
+        if !interpose::outside(|| self.image.call(has_been_set)) {
+            return Some(Dispatch::none());
+        }
         let place =
             interpose::outside(|| *PLACE.get_or_init(|| Image::new().ok().map(|image| place_of_subscriber(&image))));
         // SAFETY: `tracing` keeps a valid subscriber there from program start on, and only this process changes it.

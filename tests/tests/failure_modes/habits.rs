@@ -1,9 +1,10 @@
 //! Simulation tests together with proptest, insta and `tracing`.
 
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
 use tracing::level_filters::LevelFilter;
-use tracing::{Event, Metadata, Subscriber, span};
+use tracing::{Event, Instrument as _, Metadata, Span, Subscriber, info_span, span};
 use tumult_sim::search::Search;
 use tumult_sim::{Failure, Sim, process};
 
@@ -66,4 +67,72 @@ fn rust_log_shows_the_events_of_a_program_with_its_own_subscriber() {
         );
         assert_eq!((passed, text.contains("opens the shop")), (true, shows), "{filter}");
     }
+}
+
+#[test]
+fn events_name_their_spans_with_later_fields_and_across_tasks() {
+    let main = async || {
+        let order = info_span!("order", id = 7, total = tracing::field::Empty);
+        order.record("total", 40);
+        let pay = async {
+            tokio::task::yield_now().await;
+            info_span!("payment").in_scope(|| tracing::warn!(attempt = 2, "declined"));
+        };
+        let payment = order.in_scope(|| tokio::spawn(pay.instrument(Span::current())));
+        drop(order);
+        tracing::info!("waits");
+        payment.await.unwrap();
+        panic!("unpaid");
+    };
+    let found = Search::new("spans").seeds(1).run(|sim| {
+        sim.client("shop", process::tokio(main));
+        sim.run();
+    });
+    let report = found.report().unwrap();
+    assert!(report.contains("declined attempt=2 in order{id=7 total=40}:payment "), "{report}");
+    assert!(report.contains("waits  "), "{report}");
+}
+
+/// Adds to a counter as a function with `#[instrument]` would: the stack is deeper if its span is enabled.
+fn instrumented_add(count: &AtomicU32) {
+    let (span, add) = (info_span!("add"), || tracing::info!(before = count.fetch_add(1, SeqCst), "added"));
+    if span.is_disabled() {
+        add()
+    } else {
+        span.in_scope(add)
+    }
+    count.fetch_add(1, SeqCst);
+}
+
+#[test]
+fn recording_events_does_not_change_where_threads_are_suspended() {
+    let main = || {
+        let count = AtomicU32::new(0);
+        std::thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| (0..20).for_each(|_| instrumented_add(&count)));
+            }
+        });
+        tracing::warn!("gives up");
+        panic!("unpaid");
+    };
+    for seed in 0..8 {
+        let found = Search::new("suspended").seed(seed).run(|sim| {
+            sim.client("shop", process::program(main));
+            sim.run();
+        });
+        let report = found.report().unwrap();
+        assert!(report.contains("gives up") && !report.contains("are not shown"), "{report}");
+    }
+}
+
+#[tumult_sim::test(seeds = 2)]
+fn program_reaches_its_own_subscribers_and_has_none_before() {
+    use tracing::dispatcher::{get_default, has_been_set};
+    let is_own = || get_default(tracing::Dispatch::is::<OnlyErrors>);
+    assert!(!has_been_set(), "`tracing` would withhold its events from a logger of the crate `log`");
+    assert!(tracing::subscriber::with_default(OnlyErrors, is_own));
+    tracing::subscriber::set_global_default(OnlyErrors).unwrap();
+    assert!(is_own() && std::thread::spawn(is_own).join().unwrap());
+    assert!(!tracing::enabled!(tracing::Level::INFO));
 }

@@ -33,7 +33,7 @@ pub struct Log<'a> {
     pub level: Level,
     /// The target: by default the module path.
     pub target: &'a str,
-    /// The message, followed by the fields: `became leader term=8`.
+    /// The message, followed by the fields and the spans, the outermost first: `voted term=8 in node{id=2}:election`.
     pub text: &'a str,
     /// The line of code, such as `src/raft.rs:51`; empty if unknown.
     pub site: &'a str,
@@ -102,6 +102,17 @@ impl Logs {
             level: LEVELS.iter().position(|l| *l == log.level).unwrap_or(0) as u8,
             mark: log.mark,
         });
+    }
+
+    /// Replaces the text of an entry.
+    pub(super) fn set_text(&mut self, index: u32, text: &str) {
+        let Some(entry) = self.entries.get_mut(index as usize) else { return };
+        let (target, start) = (entry.start as usize..entry.start as usize + entry.target as usize, self.words.len());
+        let site = target.end + entry.text as usize;
+        self.words.extend_from_within(target);
+        self.words.push_str(text);
+        self.words.extend_from_within(site..site + entry.site as usize);
+        (entry.start, entry.text) = (start as u64, text.len() as u32);
     }
 
     /// Adds the end of the span that began with the entry `begun`, with the same text.

@@ -350,6 +350,16 @@ impl Trace {
         self.records.then(|| self.recording.span_begins(&Log { after: self.events as usize, ..*log }))
     }
 
+    /// Returns the name and the fields of the span `number`.
+    pub fn span_text(&self, number: u32) -> &str {
+        self.recording.logs.get(number as usize).map_or("", |log| log.text)
+    }
+
+    /// Replaces them, because the span has got further fields.
+    pub fn set_span_text(&mut self, number: u32, text: &str) {
+        self.recording.logs.set_text(number, text);
+    }
+
     /// Records the end of the span `number`.
     pub fn span_ends(&mut self, number: u32, now: Time) {
         self.recording.span_ends(number, now, self.events as usize);

@@ -74,7 +74,7 @@ impl Thread {
         // SAFETY: the destructor that is registered first is called last.
         unsafe { real::at_thread_exit(last_destructor, std::ptr::from_ref(self).cast_mut().cast()) };
         self.process.enter();
-        interpose::outside(|| runtime::current().listen_here());
+        interpose::outside(|| runtime::current().listen_here(self.process.statics().is_some()));
         if self.number > 0 {
             interpose::outside(|| ordinary::may_be_late(self));
         }

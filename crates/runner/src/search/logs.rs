@@ -2,7 +2,7 @@
 //! on request.
 //!
 //! `tracing` events are recorded in a separate run, which is used only if its trace is the same. The macros of
-//! `tracing` evaluate their arguments only if a subscriber is active, so recording can change the run.
+//! `tracing` execute other code if a subscriber is active, and only programs with their own statics always have one.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

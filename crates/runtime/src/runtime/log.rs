@@ -3,32 +3,36 @@
 //! May: record events, if the settings of the run request it.
 //! Must never: withhold an event from a subscriber of the user; record events from outside the run; change the run.
 //! Code that formats fields therefore has no effects.
-//! Survivable: recording does not change the run, with one exception. An expression in a `tracing` macro that has an
-//! effect, such as drawing a random number, is evaluated only if the event is recorded. The caller detects this by
-//! comparing the trace hashes.
+//!
+//! The macros of `tracing` execute other code if they have a subscriber: they make other atomic operations, and
+//! `#[instrument]` adds a frame to the stack. Both change the places at which threads are suspended. So a program with its
+//! own statics has a [`Listener`] in every run, which enables [`USUAL`] events and spans even if it records none.
+//!
+//! Survivable: recording can change a run that has no such listener otherwise, or in which it enables further levels. The
+//! caller detects this by comparing the trace hashes.
 
-use std::fmt::{self, Write as _};
 use std::mem;
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use parking_lot::Mutex;
 use tracing::dispatcher::{self, DefaultGuard, Dispatch};
-use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{Interest, NoSubscriber, Subscriber};
 use tracing::{Event, Metadata};
 use tracing_core::span::Current;
 
+use super::event_text::EventText;
 use super::run::{Inert, Run, Unpreempted};
+use super::spans::{OpenSpan, Spans};
 use super::try_current;
 use tumult_interpose as interpose;
-use tumult_kernel::trace::{Log, LogFilter, LogFilterInternals as _, Mark, Trace};
+use tumult_kernel::trace::{LogFilter, LogFilterInternals as _};
+use tumult_kernel::world::{Actor, World};
 
-/// Maximum number of characters recorded per event.
-const EVENT_CHARS_MAX: usize = 4096;
-/// Maximum number of open spans; further spans are not recorded.
-const OPEN_SPANS_MAX: usize = 1 << 12;
+/// The levels that unmodified programs have enabled, whichever are recorded.
+const USUAL: LevelFilter = LevelFilter::INFO;
 
 /// The first ID of spans that no other subscriber knows. Those of other subscribers are lower.
 const OWN_SPAN_IDS_FROM: u64 = u64::MAX << 32;
@@ -46,65 +50,126 @@ pub(super) fn separate_threads() {
     LazyLock::force(&WANTS_NOTHING);
 }
 
-/// Records the events of a run until it is dropped.
+/// Receives the events of a run until it is dropped.
 #[derive(Debug)]
 pub(super) struct Listening {
     dispatch: Dispatch,
-    /// Applies to the run's own thread.
-    _default: DefaultGuard,
+    /// Applies to the run's own thread, if events are recorded.
+    default: Option<DefaultGuard>,
 }
 
 impl Listening {
-    /// Starts recording on the current thread, which must be in `run`, and on each thread that
-    /// [joins](Run::listen_here).
-    pub(super) fn begin(run: u16, filter: LogFilter) -> Self {
-        let outer = dispatcher::get_default(Dispatch::clone);
-        let spans = Mutex::new(Vec::with_capacity(OPEN_SPANS_MAX));
-        let dispatch = Dispatch::new(Listener { run, filter, outer, spans });
-        Self { _default: dispatcher::set_default(&dispatch), dispatch }
+    /// Starts listening to each thread that [joins](Run::listen_here). With a `filter`, it records their events, and those
+    /// of the current thread, which must be in `run`.
+    pub(super) fn begin(run: &Run, filter: Option<LogFilter>) -> Self {
+        let mut text = run.event_text.take();
+        text.reserve();
+        run.event_text.set(text);
+        let records = filter.is_some();
+        let outer = if records { dispatcher::get_default(Dispatch::clone) } else { Dispatch::none() };
+        let dispatch = Dispatch::new(Listener { run: run.id, filter, outer, spans: Mutex::default() });
+        Self { default: records.then(|| dispatcher::set_default(&dispatch)), dispatch }
     }
 
-    /// Records the current thread too, until it ends.
+    pub(super) const fn records(&self) -> bool {
+        self.default.is_some()
+    }
+
+    /// Listens to the current thread too, until it ends.
     pub(super) fn join(&self) {
         mem::forget(dispatcher::set_default(&self.dispatch));
     }
 }
 
-/// Tells `tracing` in another image which events the listener of this thread wants. Otherwise the filter of a subscriber that
-/// the program installs would disable them.
-pub(super) fn register_in_image() {
-    let wanted = dispatcher::get_default(|it| it.downcast_ref::<Listener>().map(|it| (it.run, it.filter.clone())));
-    if let Some((run, filter)) = wanted {
-        mem::forget(Dispatch::new(Listener { run, filter, outer: Dispatch::none(), spans: Mutex::default() }));
+/// Stops listening. Clears the interest caches of the `tracing` macros, which otherwise would continue to query the
+/// subscriber.
+pub(super) fn end(listening: Option<Listening>) {
+    if listening.is_some_and(|listening| listening.records()) {
+        tracing::callsite::rebuild_interest_cache();
     }
 }
 
-/// Stops recording. Clears the interest caches of the `tracing` macros, which otherwise would continue to query the
-/// subscriber.
-pub(super) fn end(listening: Option<Listening>) {
-    if listening.is_some() {
-        drop(listening);
-        tracing::callsite::rebuild_interest_cache();
+/// Returns whether the macros of an unmodified program must pass on an event or a span.
+fn is_enabled_in_programs(filter: Option<&LogFilter>, about: &Metadata<'_>) -> bool {
+    *about.level() <= USUAL || filter.is_some_and(|filter| filter.keeps(about.target(), *about.level()))
+}
+
+/// The listener of a thread, on its way from the original image of the test program to another one.
+#[derive(Debug)]
+pub struct LentListener(DefaultGuard, Option<LogFilter>);
+
+impl LentListener {
+    /// Takes the listener of the current thread, which must have joined. It must be called in the original image.
+    pub fn of_this_thread() -> Self {
+        let listener = dispatcher::get_default(Dispatch::clone);
+        let filter = listener.downcast_ref::<Listener>().and_then(|listener| listener.filter.clone());
+        Self(dispatcher::set_default(&listener), filter)
     }
+
+    /// Makes the macros in the current image ask the listeners of their threads.
+    ///
+    /// They do so while the image's count of guards is not zero. Dropping a guard of the original makes it -1. A new guard
+    /// would also tell `tracing` that a subscriber exists, and it would stop passing events to a logger of the crate `log`.
+    pub(super) fn install_in_image(self) {
+        let Self(guard, filter) = self;
+        drop(guard);
+        mem::forget(Dispatch::new(Interests { filter, rebuilds: AtomicU32::new(0) }));
+    }
+}
+
+/// Tells `tracing` in another image which events the listener wants. It receives none itself.
+struct Interests {
+    filter: Option<LogFilter>,
+    /// The number of subscribers that the image has created, this one included. `tracing` asks again after each.
+    rebuilds: AtomicU32,
+}
+
+impl Interests {
+    /// A subscriber of the program replaces a listener that records nothing, so that the program can downcast it.
+    fn is_replaced(&self) -> bool {
+        self.filter.is_none() && self.rebuilds.load(Ordering::Relaxed) > 1
+    }
+}
+
+impl Subscriber for Interests {
+    fn register_callsite(&self, about: &'static Metadata<'static>) -> Interest {
+        let is_wanted = !self.is_replaced() && is_enabled_in_programs(self.filter.as_ref(), about);
+        if is_wanted { Interest::sometimes() } else { Interest::never() }
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        if self.rebuilds.fetch_add(1, Ordering::Relaxed) == 1 {
+            // The program has created its first subscriber. The count of guards becomes 0, or 1 if the listener stays.
+            let listener = dispatcher::get_default(Dispatch::clone);
+            for _ in 0..=u8::from(self.filter.is_some()) {
+                mem::forget(dispatcher::set_default(&listener));
+            }
+        }
+        let most = self.filter.as_ref().map_or(USUAL, |filter| filter.most().max(USUAL));
+        Some(if self.is_replaced() { LevelFilter::OFF } else { most })
+    }
+
+    fn enabled(&self, _: &Metadata<'_>) -> bool {
+        false
+    }
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(u64::MAX)
+    }
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+    fn event(&self, _: &Event<'_>) {}
+    fn enter(&self, _: &Id) {}
+    fn exit(&self, _: &Id) {}
 }
 
 /// Records the events that the filter selects, and forwards all events to the subscriber that was active before.
 struct Listener {
     run: u16,
-    filter: LogFilter,
+    /// `None` if the run records nothing.
+    filter: Option<LogFilter>,
     /// The subscriber of the thread that started the run.
     outer: Dispatch,
-    spans: Mutex<Vec<OpenSpan>>,
-}
-
-/// An open span.
-#[derive(Debug)]
-struct OpenSpan {
-    id: Id,
-    /// The number of the span in the recording, from 0.
-    number: u32,
-    /// The number of handles to the span.
-    handles: u32,
+    spans: Mutex<Spans>,
 }
 
 impl Listener {
@@ -120,16 +185,45 @@ impl Listener {
         self.outer().is::<NoSubscriber>()
     }
 
-    fn keeps(&self, about: &Metadata<'_>) -> bool {
-        (about.is_event() || self.is_alone()) && self.filter.keeps(about.target(), *about.level())
+    fn records(&self, about: &Metadata<'_>) -> bool {
+        self.filter.as_ref().is_some_and(|filter| filter.keeps(about.target(), *about.level()))
     }
 
-    /// Formats an event with `record` and adds it to the recording with `put`.
-    fn keep<T>(
+    fn enables(&self, about: &Metadata<'_>) -> bool {
+        if interpose::is_hosting() { is_enabled_in_programs(self.filter.as_ref(), about) } else { self.records(about) }
+    }
+
+    fn wants(&self, about: &Metadata<'_>) -> bool {
+        self.enables(about) && (about.is_event() || self.is_alone())
+    }
+
+    /// Calls `f` with the world of the run, unless that is in use or the thread is outside the run.
+    fn with_world<T>(&self, f: impl FnOnce(&mut World) -> T) -> Option<T> {
+        let run = try_current().filter(|run| run.id == self.run)?;
+        run.world.try_borrow_mut().ok().map(|mut world| f(&mut world))
+    }
+
+    fn actor(&self) -> Option<Actor> {
+        self.with_world(|world| world.actor()).flatten()
+    }
+
+    /// Calls `f` with the number of a span and the calling task, unless the listener ignores the span.
+    fn with_span<T>(&self, id: &Id, f: impl FnOnce(&mut Spans, u32, Option<Actor>) -> T) -> Option<T> {
+        let (actor, mut spans) = (self.actor(), self.spans.lock());
+        spans.find(id, actor).map(|number| f(&mut spans, number, actor))
+    }
+
+    /// Returns the number of the span to which a new event or span belongs.
+    fn parent(&self, explicit: Option<&Id>, is_contextual: bool) -> Option<u32> {
+        let (actor, spans) = (self.actor(), self.spans.lock());
+        if is_contextual { spans.current(actor) } else { spans.find(explicit?, actor) }
+    }
+
+    /// Formats fields with `record`, and passes their text to `put`.
+    fn format<T>(
         &self,
-        about: &Metadata<'_>,
         record: impl FnOnce(&mut EventText),
-        put: impl FnOnce(&mut Trace, &Log<'_>) -> Option<T>,
+        put: impl FnOnce(&mut World, &mut EventText) -> Option<T>,
     ) -> Option<T> {
         let run = try_current().filter(|run| run.id == self.run && !run.is_inert())?;
         let mut said = run.event_text.take();
@@ -138,70 +232,38 @@ impl Listener {
             let _without_effects = WithoutEffects::begin(run);
             record(&mut said);
         }
-        said.finish(about);
-        let mut kept = None;
-        if let Ok(mut world) = run.world.try_borrow_mut() {
-            let actor = world.actor();
-            let target = if said.target.is_empty() { about.target() } else { &said.target };
-            let log = Log {
-                at: world.now(),
-                after: 0,
-                process: actor.map(|a| a.process.0),
-                task: actor.and_then(|a| a.task).map(tumult_kernel::task::TaskId::index),
-                level: *about.level(),
-                target,
-                text: &said.text,
-                site: &said.site,
-                mark: Mark::Event,
-            };
-            kept = put(&mut world.core.trace, &log);
-        }
+        let kept = self.with_world(|world| put(world, &mut said));
         run.event_text.set(said);
-        kept
-    }
-
-    /// Closes one handle of a span. Returns whether it was the last one.
-    fn close(&self, id: &Id) -> bool {
-        let mut spans = self.spans.lock();
-        let Some(at) = spans.iter().rposition(|span| span.id == *id) else { return false };
-        spans[at].handles -= 1;
-        if spans[at].handles > 0 {
-            return false;
-        }
-        let OpenSpan { number, .. } = spans.swap_remove(at);
-        drop(spans);
-        if let Some(run) = try_current().filter(|run| run.id == self.run)
-            && let Ok(mut world) = run.world.try_borrow_mut()
-        {
-            let now = world.now();
-            world.core.trace.span_ends(number, now);
-        }
-        true
+        kept.flatten()
     }
 }
 
 impl Subscriber for Listener {
     fn register_callsite(&self, about: &'static Metadata<'static>) -> Interest {
-        if self.keeps(about) { Interest::always() } else { Interest::sometimes() }
+        if self.wants(about) { Interest::always() } else { Interest::sometimes() }
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
         // The maximum level of a subscriber of the test is considered separately. That of a process is unknown, as it is
         // installed later.
-        (!interpose::is_hosting()).then(|| self.filter.most())
+        (!interpose::is_hosting()).then(|| self.filter.as_ref().map_or(LevelFilter::OFF, LogFilter::most))
     }
 
     fn enabled(&self, about: &Metadata<'_>) -> bool {
-        self.keeps(about) || (!self.is_alone() && self.outer().enabled(about))
+        self.wants(about) || (!self.is_alone() && self.outer().enabled(about))
     }
 
     fn event(&self, event: &Event<'_>) {
-        if self.keeps(event.metadata()) {
-            let put = |trace: &mut Trace, log: &Log<'_>| {
-                trace.log(log);
-                None::<()>
+        if self.records(event.metadata()) {
+            let parent = self.parent(event.parent(), event.is_contextual());
+            let put = |world: &mut World, said: &mut EventText| {
+                said.finish(event.metadata());
+                self.spans.lock().describe(parent, &world.core.trace, &mut said.text);
+                let log = said.as_log(event.metadata(), world);
+                world.core.trace.log(&log);
+                Some(())
             };
-            self.keep(event.metadata(), |said| event.record(said), put);
+            self.format(|said| event.record(said), put);
         }
         let outer = self.outer();
         if outer.enabled(event.metadata()) {
@@ -211,22 +273,34 @@ impl Subscriber for Listener {
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         let about = span.metadata();
-        let keeps = self.filter.keeps(about.target(), *about.level()) && self.spans.lock().len() < OPEN_SPANS_MAX;
-        let number = || self.keep(about, |said| span.record(said), Trace::span_begins);
-        let number = keeps.then(number).flatten();
-        // Numbers of recorded spans are unique. A span that is not recorded has no end in the recording.
+        let number = self.enables(about).then(|| self.spans.lock().next_number()).flatten();
         let id = if self.is_alone() {
             Id::from_u64(number.map_or(u64::MAX, |n| OWN_SPAN_IDS_FROM + u64::from(n)))
         } else {
             self.outer().new_span(span)
         };
         if let Some(number) = number {
-            self.spans.lock().push(OpenSpan { id: id.clone(), number, handles: 1 });
+            let put = |world: &mut World, said: &mut EventText| {
+                said.finish(about);
+                let log = said.as_log(about, world);
+                world.core.trace.span_begins(&log)
+            };
+            let entry = self.records(about).then(|| self.format(|said| span.record(said), put)).flatten();
+            let (parent, creator) = (self.parent(span.parent(), span.is_contextual()), self.actor());
+            self.spans.lock().add(OpenSpan { id: id.clone(), about, number, entry, parent, creator, users: 1 });
         }
         id
     }
 
     fn record(&self, span: &Id, values: &Record<'_>) {
+        if let Some(entry) = self.with_span(span, |spans, number, _| spans.get(number)?.entry).flatten() {
+            let put = |world: &mut World, said: &mut EventText| {
+                said.extend_span(world.core.trace.span_text(entry))?;
+                world.core.trace.set_span_text(entry, &said.text);
+                Some(())
+            };
+            self.format(|said| values.record(said), put);
+        }
         if !is_own(span) {
             self.outer().record(span, values);
         }
@@ -239,31 +313,48 @@ impl Subscriber for Listener {
     }
 
     fn enter(&self, span: &Id) {
+        self.with_span(span, Spans::enter);
         if !is_own(span) {
             self.outer().enter(span);
         }
     }
 
     fn exit(&self, span: &Id) {
+        self.with_span(span, Spans::exit);
         if !is_own(span) {
             self.outer().exit(span);
         }
     }
 
     fn clone_span(&self, id: &Id) -> Id {
-        if let Some(span) = self.spans.lock().iter_mut().rev().find(|span| span.id == *id) {
-            span.handles += 1;
+        if !is_own(id) {
+            return self.outer().clone_span(id);
         }
-        if is_own(id) { id.clone() } else { self.outer().clone_span(id) }
+        self.with_span(id, |spans, number, _| spans.retain(number));
+        id.clone()
     }
 
     fn try_close(&self, id: Id) -> bool {
-        let closed = self.close(&id);
-        if is_own(&id) { closed } else { self.outer().try_close(id) }
+        // Another subscriber counts the handles of its spans, some of which it creates itself.
+        if !is_own(&id) && !self.outer().try_close(id.clone()) {
+            return false;
+        }
+        let end = |entry| {
+            self.with_world(|world| {
+                let now = world.now();
+                world.core.trace.span_ends(entry, now);
+            });
+        };
+        self.with_span(&id, |spans, number, _| spans.release(number, end)) == Some(true) || !is_own(&id)
     }
 
     fn current_span(&self) -> Current {
-        self.outer().current_span()
+        if !self.is_alone() {
+            return self.outer().current_span();
+        }
+        let (actor, spans) = (self.actor(), self.spans.lock());
+        let current = spans.current(actor).and_then(|number| spans.get(number));
+        current.map_or_else(Current::none, |span| Current::new(span.id.clone(), span.about))
     }
 }
 
@@ -279,80 +370,5 @@ impl<'a> WithoutEffects<'a> {
     fn begin(run: &'a Run) -> Self {
         let inert = (!interpose::is_hosting()).then(|| run.inert());
         Self { _unpreempted: run.unpreempted(), _inert: inert }
-    }
-}
-
-/// The text of an event, while it is formatted.
-#[derive(Debug, Default)]
-pub(super) struct EventText {
-    /// The message. The fields are appended at the end.
-    text: String,
-    fields: String,
-    /// The target of an event from the crate `log`.
-    target: String,
-    file: String,
-    line: u64,
-    site: String,
-}
-
-impl EventText {
-    fn clear(&mut self) {
-        for part in [&mut self.text, &mut self.fields, &mut self.target, &mut self.file, &mut self.site] {
-            part.clear();
-        }
-        self.line = 0;
-    }
-
-    /// Joins message and fields into one text.
-    fn finish(&mut self, about: &Metadata<'_>) {
-        if about.is_span() {
-            self.text.push_str(about.name());
-            if let Some(fields) = self.fields.strip_prefix(' ') {
-                self.text.extend(["{", fields, "}"]);
-            }
-        } else if self.text.is_empty() {
-            mem::swap(&mut self.text, &mut self.fields);
-            self.text.drain(..self.text.len().min(1));
-        } else {
-            self.text.push_str(&self.fields);
-        }
-        if let Some((end, _)) = self.text.char_indices().nth(EVENT_CHARS_MAX) {
-            self.text.truncate(end);
-            self.text.push('…');
-        }
-        let from_log = !self.file.is_empty();
-        let file = if from_log { &*self.file } else { about.file().unwrap_or_default() };
-        let line = if from_log { self.line } else { about.line().unwrap_or(0).into() };
-        if !file.is_empty() {
-            // Writing to a `String` cannot fail.
-            let _ = write!(self.site, "{file}:{line}");
-        }
-    }
-}
-
-impl Visit for EventText {
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        let _ = match field.name() {
-            "message" => write!(self.text, "{value:?}"),
-            "log.target" => write!(self.target, "{value:?}"),
-            name if name.starts_with("log.") => Ok(()),
-            name => write!(self.fields, " {name}={value:?}"),
-        };
-    }
-
-    fn record_str(&mut self, field: &Field, value: &str) {
-        match field.name() {
-            "message" => self.text.push_str(value),
-            "log.target" => self.target.push_str(value),
-            "log.file" => self.file.push_str(value),
-            _ => self.record_debug(field, &value),
-        }
-    }
-
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        match field.name() {
-            "log.line" => self.line = value,
-            _ => self.record_debug(field, &value),
-        }
     }
 }

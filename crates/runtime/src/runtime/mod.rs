@@ -9,6 +9,7 @@ mod awaited;
 pub mod busy_thread;
 mod edges;
 mod entered;
+mod event_text;
 pub mod executables;
 mod failure;
 mod frame;
@@ -31,6 +32,7 @@ pub mod requests;
 mod rules;
 mod run;
 pub mod snapshots;
+mod spans;
 mod stack_frames;
 pub mod steps;
 mod stop;
@@ -49,6 +51,7 @@ pub use function_names::normal_form;
 pub(crate) use futures::catch;
 pub use intern::{Interner, intern_str};
 pub use locate::{CodeLine, Locator, is_own_client, within_packages};
+pub use log::LentListener;
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::apply_rules;
 pub use run::{
@@ -61,11 +64,7 @@ pub use waker::{stored, waiter};
 
 /// Prepares std and `tracing` in another image of the program, where their statics are as at program start: panics and
 /// events are those of the run.
-pub fn begin_image() {
+pub fn begin_image(listener: LentListener) {
     hook::install();
-    if let Some(run) = try_current() {
-        run.listen_here();
-        log::register_in_image();
-        tracing::callsite::rebuild_interest_cache();
-    }
+    listener.install_in_image();
 }

@@ -12,8 +12,9 @@ use std::task::Waker;
 
 use tracing::dispatcher::Dispatch;
 
+use super::event_text::EventText;
 use super::executables::{Executables, ForeignStack};
-use super::log::{self, EventText, Listening};
+use super::log::{self, Listening};
 use super::stop::Stop;
 use super::{Failure, Moment, ThreadRow, entered, own_thread, taint, waker};
 use tumult_base::judge::{Ledger, Obligation};
@@ -167,7 +168,7 @@ pub struct Run {
     pub finds_awaits: Cell<bool>,
     /// The suspension points of cancellable futures.
     pub suspensions: RefCell<super::suspensions::Suspensions>,
-    /// Records the `tracing` events of the run's threads.
+    /// Receives the `tracing` events of the run's threads.
     listening: RefCell<Option<Listening>>,
     /// A buffer for the text of the current event.
     pub(super) event_text: Cell<EventText>,
@@ -258,17 +259,20 @@ impl Run {
 
     /// Records the `tracing` events of this thread, which must be in the run, from now on, as selected by the filter.
     pub fn listen(&self, filter: LogFilter) {
-        self.listening.replace(Some(Listening::begin(self.id, filter)));
+        self.listening.replace(Some(Listening::begin(self, Some(filter))));
     }
 
     /// Returns whether `tracing` events are recorded.
     pub(super) fn is_listening(&self) -> bool {
-        self.listening.try_borrow().is_ok_and(|listening| listening.is_some())
+        self.listening.try_borrow().is_ok_and(|listening| listening.as_ref().is_some_and(Listening::records))
     }
 
-    /// Records the events of this thread, which belongs to an unmodified program, if those of the run are recorded.
-    pub fn listen_here(&self) {
-        if let Some(listening) = &*self.listening.borrow() {
+    /// Listens to this thread of an unmodified program, if the program `has_own_statics` or the run records its events.
+    pub fn listen_here(&self, has_own_statics: bool) {
+        if has_own_statics && self.listening.borrow().is_none() {
+            self.listening.replace(Some(Listening::begin(self, None)));
+        }
+        if let Some(listening) = self.listening.borrow().as_ref().filter(|all| has_own_statics || all.records()) {
             listening.join();
         }
     }

@@ -118,7 +118,7 @@ fn spans_are_recorded_with_their_begin_and_end() {
     let request = "request{id=7}".to_owned();
     let all = [
         (at(0), Mark::Begins(0), request.clone()),
-        (at(2), Mark::Event, "works".to_owned()),
+        (at(2), Mark::Event, "works in request{id=7}".to_owned()),
         (at(2), Mark::Ends(0), request),
         (at(3), Mark::Begins(3), "kept".to_owned()),
     ];
