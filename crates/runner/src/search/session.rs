@@ -12,7 +12,7 @@ use super::builder::Search;
 use super::diagnose::gaps;
 use super::environment::Environment;
 use super::evidence::Evidence;
-use super::exhaust::Bounds;
+use super::exhaust::{Bounds, SearchKind};
 use super::findings::Findings;
 use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator};
@@ -80,8 +80,9 @@ impl Session {
             env.progress = Some(Duration::ZERO);
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
-        // A failure mode relies on its own trigger.
+        // A failure mode relies on its own trigger, or on the faults of `auto`.
         env.kind = env.kind.filter(|_| mode.is_none());
+        env.strategy = env.strategy.filter(|_| mode.is_none() || decl.search != Some(SearchKind::Auto.name()));
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }

@@ -58,8 +58,12 @@ impl Bounds {
     pub(in crate::search) fn requested(decl: &TestDecl, env: &Environment) -> Result<Self, Error> {
         let bounds =
             env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))?;
-        // `TUMULT_SEARCH` replaces only a search of seeds. Any other one makes the faults of its test.
-        Ok(Self { kind: bounds.kind.or(env.kind.filter(|_| !bounds.is_exhaustive())), ..bounds })
+        if bounds.is_auto() && env.strategy.is_some() {
+            return Ok(Self::default());
+        }
+        // `TUMULT_SEARCH` replaces only `auto` and a search of seeds. A test of any other one is written for its faults.
+        let is_replaceable = bounds.is_auto() || !bounds.is_exhaustive();
+        Ok(Self { kind: env.kind.filter(|_| is_replaceable).or(bounds.kind), ..bounds })
     }
 
     fn of_crash_points(crash_states: Option<u32>) -> Self {
@@ -286,16 +290,19 @@ mod tests {
     }
 
     #[test]
-    fn variable_replaces_only_a_search_of_seeds() {
-        let has_requests = |search: &'static str, asked: &'static str| {
+    fn variable_replaces_only_auto_and_a_search_of_seeds() {
+        for (search, asked, expected) in [
+            ("rates", "requests", Some(SearchKind::Requests)),
+            ("rates", "seeds", None),
+            ("auto", "races", Some(SearchKind::Races)),
+            ("auto", "seeds", None),
+            ("requests", "seeds", Some(SearchKind::Requests)),
+            ("max_faults = 1", "requests", None),
+        ] {
             let env = Environment::from_lookup(&|name| (name == "TUMULT_SEARCH").then(|| asked.into())).unwrap();
-            Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env)
-                .unwrap()
-                .kind
-                .is_some()
-        };
-        assert!(has_requests("rates", "requests") && has_requests("requests", "seeds"));
-        assert!(!has_requests("max_faults = 1", "requests") && !has_requests("rates", "seeds"));
+            let bounds = Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env);
+            assert_eq!(bounds.unwrap().kind, expected, "{search}, {asked}");
+        }
     }
 
     #[test]
