@@ -126,12 +126,12 @@ fn prevent_runs_the_seeds_of_repro() {
 }
 
 #[test]
-fn both_names_of_a_test_fail_and_only_one_runs_it() {
+fn test_with_two_names_runs_and_fails_once() {
     for (arguments, result, runs) in [
         ("known_bug", "0 passed; 1 failed", 1),
         ("known_bug::repro", "0 passed; 1 failed", 1),
-        ("fm_4393 --test-threads 1", "0 passed; 2 failed", 1),
-        ("known_bug fm_4393::repro --test-threads 2", "0 passed; 2 failed", 1),
+        ("fm_4393 --test-threads 1", "1 passed; 1 failed", 1),
+        ("known_bug fm_4393::repro --test-threads 2", "1 passed; 1 failed", 1),
         ("fm_4393 --skip fm_4393::repro", " 0 failed", 0),
     ] {
         let mut command = Command::new(std::env::current_exe().unwrap());
@@ -145,7 +145,7 @@ fn both_names_of_a_test_fail_and_only_one_runs_it() {
 }
 
 #[test]
-fn processes_of_one_attempt_of_nextest_share_their_result() {
+fn test_with_two_names_runs_and_fails_once_in_each_attempt_of_nextest() {
     let folder = tempfile::tempdir().unwrap();
     let out = ("TUMULT_OUT", folder.path().to_str().unwrap());
     let (first, second) = ("fm_4393::repro", "fm_4393::known_bug::repro");
@@ -153,6 +153,6 @@ fn processes_of_one_attempt_of_nextest_share_their_result() {
     expect(second, &[out, one, BUG], true, "covered");
     assert!(!expect(first, &[out, one, BUG], true, "").contains("covered"));
     expect(first, &[out, two], false, "if the bug is fixed");
-    expect(second, &[out, two], false, "has failed under its other name: see `fm_4393::repro`");
+    expect(second, &[out, two], true, "has its result under its other name: see `fm_4393::repro`");
     expect(second, &[out, two, ("NEXTEST_ATTEMPT", "9"), BUG], true, "covered");
 }

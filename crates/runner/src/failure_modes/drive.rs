@@ -4,7 +4,7 @@ use std::io::Write as _;
 
 use super::{FailureMode, ModeOptions, harness, rules};
 use crate::search::former_names::removed_id_in;
-use crate::search::{Check, Claim, Found, Mode, Name, Owner, PassedRun, Session, Status, Subject, Symptoms, TestKind};
+use crate::search::{Check, Claim, Found, Mode, Name, PassedRun, Session, Subject, Symptoms, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::FailureInternals as _;
@@ -23,21 +23,11 @@ pub fn run_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind
 
 #[track_caller]
 fn run_under(name: Name, mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
-    match Claim::request(&mode.subject(kind), name) {
-        Owner::This(claim) => {
-            run_test_of(mode, options, kind, None);
-            claim.pass();
-        }
-        Owner::Other(Status::Passed) => {}
-        Owner::Other(Status::Failed) => {
-            let function = if name == Name::First { format!("{}::", mode.name) } else { String::new() };
-            eprintln!(
-                "this test has failed under its other name: see `{}::{function}{}`",
-                mode.module(),
-                kind.as_str()
-            );
-            std::panic::resume_unwind(Box::new(()));
-        }
+    if let Some(_claim) = Claim::request(&mode.subject(kind), name) {
+        run_test_of(mode, options, kind, None);
+    } else {
+        let function = if name == Name::First { format!("{}::", mode.name) } else { String::new() };
+        println!("this test has its result under its other name: see `{}::{function}{}`", mode.module(), kind.as_str());
     }
 }
 
@@ -73,7 +63,7 @@ fn run_test_of(mode: &'static FailureMode, options: ModeOptions, kind: TestKind,
     }
 }
 
-/// Runs the same test under the name of its function, unless the user skips its first name.
+/// Runs the same test under the name of its function, unless the user skips or selects its first name.
 #[track_caller]
 pub fn run_mode_alias(mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
     #[expect(clippy::disallowed_methods, reason = "no simulation is running")]
@@ -82,7 +72,7 @@ pub fn run_mode_alias(mode: &'static FailureMode, options: ModeOptions, kind: Te
     if harness::skips(&arguments, &first) {
         // The harness prints `ok`, and would hide captured output.
         let _ = writeln!(std::io::stderr(), "note: {first} is skipped, also under its other name");
-    } else {
+    } else if !harness::selects(&arguments, &first) {
         run_under(Name::Second, mode, options, kind);
     }
 }

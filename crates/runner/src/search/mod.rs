@@ -61,7 +61,7 @@ mod worker;
 
 pub use announce::problem_line;
 pub use builder::Search;
-pub(crate) use claim::{Claim, Name, Owner};
+pub(crate) use claim::{Claim, Name};
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
 #[cfg(feature = "command")]
