@@ -169,6 +169,17 @@ fn token_is_accepted_as_people_copy_it() {
 }
 
 #[test]
+fn new_rejects_a_test_that_a_macro_wrote_before_any_build() {
+    let folder = Folder::new("macro", "");
+    let tests = "macro_rules! tests { ($name:ident) => { #[tumult_sim::test] fn $name(sim: &mut Sim) {} } }\n\
+                 mod tests { tests!(linearizable); }\n";
+    fs::write(folder.0.join("src/lib.rs"), tests).unwrap();
+    let (code, _, err) = folder.run(&["new", "FM_002", "stale read", "--from", TOKEN]);
+    assert!(code == Some(1) && err.contains("a macro has written this test"), "{err}");
+    assert!(!folder.0.join("asked").exists());
+}
+
+#[test]
 fn closed_pipes_and_full_disks_cause_no_panic() {
     let folder = Folder::new("pipe", "test fm_001::repro ... ok\n");
     let history = "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\",\"value\":null}\n{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":null}\n";

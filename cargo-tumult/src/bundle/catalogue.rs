@@ -39,7 +39,11 @@ impl Catalogue {
     /// Reads the package's source files.
     pub(super) fn read(package: &Package) -> Result<Self, Error> {
         let mut catalogue = Self::default();
-        catalogue.walk(package.root(), true)?;
+        visit_sources(package.root(), &mut |path, text| {
+            catalogue.declared.extend(declared(text).map(|(number, _)| (number, path.to_owned())));
+            catalogue.names.extend(declared(text).map(|(number, name)| (number, name.to_owned())));
+            catalogue.modules.extend(modules(text).map(|number| (number, path.to_owned())));
+        })?;
         Ok(catalogue)
     }
 
@@ -55,28 +59,6 @@ impl Catalogue {
             declared.extend(Document::read(&path)?.mode().map(|number| (number, path)));
         }
         Ok(Self { declared, ..Self::default() })
-    }
-
-    fn walk(&mut self, folder: &Path, is_root: bool) -> Result<(), Error> {
-        // Skip other packages and cargo's target folder.
-        if !is_root && ["Cargo.toml", "CACHEDIR.TAG"].iter().any(|name| folder.join(name).exists()) {
-            return Ok(());
-        }
-        let failed = |e| Error::new(format!("look for failure modes in {}: {e}", relative_path(folder).display()));
-        for entry in fs::read_dir(folder).map_err(failed)? {
-            let path = entry.map_err(failed)?.path();
-            let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
-            if path.is_dir() && !is_hidden && !path.is_symlink() {
-                self.walk(&path, false)?;
-            } else if path.extension().is_some_and(|e| e == "rs") && path.is_file() {
-                // A file that is not valid UTF-8 is not Rust source.
-                let text = input::read_verbatim(&path, Limit::SOURCE).unwrap_or_default();
-                self.declared.extend(declared(&text).map(|(number, _)| (number, path.clone())));
-                self.names.extend(declared(&text).map(|(number, name)| (number, name.to_owned())));
-                self.modules.extend(modules(&text).map(|number| (number, path.clone())));
-            }
-        }
-        Ok(())
     }
 
     /// Returns the ID and the function's name of each failure mode.
@@ -117,6 +99,25 @@ impl Catalogue {
         let folder = if has_its_folder { folder.to_owned() } else { file.with_extension("") };
         Ok(Parent { is_library: file.file_name().is_some_and(|name| name == "lib.rs"), file: file.to_owned(), folder })
     }
+}
+
+/// Calls `visit` with the path and the text of each Rust file below `folder`, except in other packages and in cargo's target
+/// folder.
+pub(super) fn visit_sources(folder: &Path, visit: &mut dyn FnMut(&Path, &str)) -> Result<(), Error> {
+    let failed = |e| Error::new(format!("look for failure modes in {}: {e}", relative_path(folder).display()));
+    for entry in fs::read_dir(folder).map_err(failed)? {
+        let path = entry.map_err(failed)?.path();
+        let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
+        if path.is_dir() && !is_hidden && !path.is_symlink() {
+            if !["Cargo.toml", "CACHEDIR.TAG"].iter().any(|name| path.join(name).exists()) {
+                visit_sources(&path, visit)?;
+            }
+        } else if path.extension().is_some_and(|e| e == "rs") && path.is_file() {
+            // A file that is not valid UTF-8 is not Rust source.
+            visit(&path, &input::read_verbatim(&path, Limit::SOURCE).unwrap_or_default());
+        }
+    }
+    Ok(())
 }
 
 /// Returns the IDs in the `#[failure_mode(…)]` attributes of a source file, each with the name of the function below.

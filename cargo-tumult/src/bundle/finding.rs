@@ -11,7 +11,7 @@ use tumult_runner::search::findings::{Finding, Known, Standing};
 use tumult_runner::search::{Declaration, census};
 use tumult_runner::sections::{Label, Report};
 
-use super::catalogue::Catalogue;
+use super::catalogue::{Catalogue, visit_sources};
 use super::source::{Scenario, TestSource};
 use super::{Number, failed, replace};
 use crate::accept;
@@ -23,6 +23,7 @@ use crate::output::line;
 use crate::pin;
 use crate::replay::{Place, Token};
 use crate::run::relative_path;
+use crate::workspace::Package;
 
 /// Template of the description.
 #[derive(askama::Template)]
@@ -59,12 +60,35 @@ pub(super) fn new(args: &New, name: &RunName) -> Result<ExitCode, Error> {
 }
 
 fn unsuitable(args: &New, token: &Token) -> Error {
+    let why = "expected a function in this workspace, outside of macros, with `#[tumult_sim::test]` and without \
+               `#[should_panic]`; change the test";
+    cannot_copy(args, token, why)
+}
+
+fn cannot_copy(args: &New, token: &Token, why: &str) -> Error {
     let other = if token.contents.is_of_auto { ", or `accept` the finding" } else { "" };
-    Error::new(format!(
-        "create {} from `{}`: expected a function in this workspace with `#[tumult_sim::test]` and without \
-         `#[should_panic]`; change its attributes, or keep the run with `pin`{other}",
-        args.id, token.contents.path
-    ))
+    Error::new(format!("create {} from `{}`: {why}, or keep the run with `pin`{other}", args.id, token.contents.path))
+}
+
+/// Checks that the package has a test of this name that can be copied. Only the replay says which one it is, after a build.
+fn check_has_source(args: &New, token: &Token, package: &Package) -> Result<(), Error> {
+    let name = token.contents.path.rsplit("::").next().unwrap_or_default().trim_start_matches("r#");
+    // The files outside the package's directory are unknown.
+    let is_outside = |path: &Path| !path.starts_with(package.root()) || path.iter().any(|part| part == "..");
+    let mut may_be_suitable = package.targets().iter().any(|target| is_outside(target.src_path.as_std_path()));
+    let mut is_written = false;
+    visit_sources(package.root(), &mut |_, text| {
+        is_written |= text.contains(&format!("fn {name}("));
+        let has_outer_files = ["#[path = \"..", "include!(\".."].iter().any(|start| text.contains(start));
+        may_be_suitable |= has_outer_files || text.contains(name) && TestSource::named(text, name).is_some();
+    })?;
+    let of_macro = "a macro has written this test, so it has no function to copy; write it as a function with \
+                    `#[tumult_sim::test]`, run that, and pass its failure to `--from`";
+    match (may_be_suitable, is_written) {
+        (true, _) => Ok(()),
+        (false, true) => Err(unsuitable(args, token)),
+        (false, false) => Err(cannot_copy(args, token, of_macro)),
+    }
 }
 
 /// Adds the finding of a run to the `known` ones of the original test, and says whether that test still fails.
@@ -92,6 +116,7 @@ fn of_test(args: &New, run: &NamedRun<'_>, place: &Place<'_>) -> Result<ExitCode
     let package = workspace.package(&token.contents.package);
     let (package, library) = package.and_then(|it| Some((it, it.library()?))).ok_or_else(unsuitable)?;
     Catalogue::read(package)?.check_is_free(args.id)?;
+    check_has_source(args, token, package)?;
     let root = workspace.root();
     let known = accept::known(token, place)?;
 

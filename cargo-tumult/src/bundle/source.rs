@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
+use proc_macro2::{Delimiter, Group, Ident, TokenStream, TokenTree};
 
 use super::plain::PlainKeys;
 
@@ -50,19 +50,22 @@ pub(super) struct Scenario<'a> {
 impl<'a> TestSource<'a> {
     /// Finds the test whose name is on this `line`.
     pub(super) fn find(text: &'a str, line: usize) -> Option<Self> {
-        Self::within(text, text.parse().ok()?, line)
+        Self::within(text, text.parse().ok()?, &|name| name.span().start().line == line)
     }
 
-    fn within(text: &'a str, code: TokenStream, line: usize) -> Option<Self> {
+    /// Finds the first test with this `name`. Like [`find`](Self::find), it does not look into macros.
+    pub(super) fn named(text: &'a str, name: &str) -> Option<Self> {
+        Self::within(text, text.parse().ok()?, &|other| other.to_string().trim_start_matches("r#") == name)
+    }
+
+    fn within(text: &'a str, code: TokenStream, is_wanted: &dyn Fn(&Ident) -> bool) -> Option<Self> {
         let tokens: Vec<TokenTree> = code.into_iter().collect();
         (0..tokens.len()).find_map(|n| match &tokens[n..] {
-            [TokenTree::Ident(word), TokenTree::Ident(name), ..]
-                if word == "fn" && name.span().start().line == line =>
-            {
+            [TokenTree::Ident(word), TokenTree::Ident(name), ..] if word == "fn" && is_wanted(name) => {
                 Self::of(text, &tokens[..n], &tokens[n + 2..])
             }
             [TokenTree::Ident(word), _, TokenTree::Group(items), ..] if word == "mod" => {
-                Self::within(text, items.stream(), line)
+                Self::within(text, items.stream(), is_wanted)
             }
             _ => None,
         })
