@@ -106,23 +106,25 @@ fn instrumented_add(count: &AtomicU32) {
 
 #[test]
 fn recording_events_does_not_change_where_threads_are_suspended() {
-    let main = || {
+    let main = |has_subscriber| {
+        if has_subscriber {
+            tracing::subscriber::set_global_default(OnlyErrors).unwrap();
+        }
         let count = AtomicU32::new(0);
         std::thread::scope(|scope| {
             for _ in 0..3 {
                 scope.spawn(|| (0..20).for_each(|_| instrumented_add(&count)));
             }
         });
-        tracing::warn!("gives up");
         panic!("unpaid");
     };
     for seed in 0..8 {
         let found = Search::new("suspended").seed(seed).run(|sim| {
-            sim.client("shop", process::program(main));
+            sim.client("shop", process::program(move || main(seed % 2 == 1)));
             sim.run();
         });
         let report = found.report().unwrap();
-        assert!(report.contains("gives up") && !report.contains("are not shown"), "{report}");
+        assert!(!report.contains("are not shown"), "{report}");
     }
 }
 
@@ -134,5 +136,4 @@ fn program_reaches_its_own_subscribers_and_has_none_before() {
     assert!(tracing::subscriber::with_default(OnlyErrors, is_own));
     tracing::subscriber::set_global_default(OnlyErrors).unwrap();
     assert!(is_own() && std::thread::spawn(is_own).join().unwrap());
-    assert!(!tracing::enabled!(tracing::Level::INFO));
 }

@@ -47,8 +47,9 @@ impl Default for Logs {
 
 /// The note for a run that changes when its `tracing` events are recorded.
 const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run; if an expression in \
-                     a `tracing` macro generates random values, waits or sends, move it out of the macro (a program \
-                     that depends on memory addresses, or writes uninitialised memory, has the same effect)";
+                     a `tracing` macro generates random values, waits or sends, move it out of the macro (the levels \
+                     `debug` and `trace` in a program with threads, `shares_statics`, and a program that depends on \
+                     memory addresses or writes uninitialised memory, can have the same effect)";
 
 impl Logs {
     /// Returns the filter, unless it selects nothing.

@@ -11,6 +11,7 @@
 //! Survivable: recording can change a run that has no such listener otherwise, or in which it enables further levels. The
 //! caller detects this by comparing the trace hashes.
 
+use std::any::TypeId;
 use std::mem;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -124,29 +125,18 @@ struct Interests {
     rebuilds: AtomicU32,
 }
 
-impl Interests {
-    /// A subscriber of the program replaces a listener that records nothing, so that the program can downcast it.
-    fn is_replaced(&self) -> bool {
-        self.filter.is_none() && self.rebuilds.load(Ordering::Relaxed) > 1
-    }
-}
-
 impl Subscriber for Interests {
     fn register_callsite(&self, about: &'static Metadata<'static>) -> Interest {
-        let is_wanted = !self.is_replaced() && is_enabled_in_programs(self.filter.as_ref(), about);
-        if is_wanted { Interest::sometimes() } else { Interest::never() }
+        if is_enabled_in_programs(self.filter.as_ref(), about) { Interest::sometimes() } else { Interest::never() }
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
         if self.rebuilds.fetch_add(1, Ordering::Relaxed) == 1 {
-            // The program has created its first subscriber. The count of guards becomes 0, or 1 if the listener stays.
+            // The program has created its first subscriber. A guard for that would make the count 0, so it becomes 1 now.
             let listener = dispatcher::get_default(Dispatch::clone);
-            for _ in 0..=u8::from(self.filter.is_some()) {
-                mem::forget(dispatcher::set_default(&listener));
-            }
+            mem::forget([dispatcher::set_default(&listener), dispatcher::set_default(&listener)]);
         }
-        let most = self.filter.as_ref().map_or(USUAL, |filter| filter.most().max(USUAL));
-        Some(if self.is_replaced() { LevelFilter::OFF } else { most })
+        Some(self.filter.as_ref().map_or(USUAL, |filter| filter.most().max(USUAL)))
     }
 
     fn enabled(&self, _: &Metadata<'_>) -> bool {
@@ -175,8 +165,7 @@ struct Listener {
 impl Listener {
     /// Returns the subscriber that the process has installed for itself, or that of the test.
     fn outer(&self) -> Dispatch {
-        let programs = try_current().filter(|_| interpose::is_hosting()).and_then(|run| run.programs.borrow().clone());
-        programs.and_then(|programs| programs.subscriber()).unwrap_or_else(|| self.outer.clone())
+        subscriber_of_program().unwrap_or_else(|| self.outer.clone())
     }
 
     /// Returns whether there is no other subscriber. Then spans get IDs of this one. Otherwise they have the IDs of the
@@ -211,6 +200,18 @@ impl Listener {
     fn with_span<T>(&self, id: &Id, f: impl FnOnce(&mut Spans, u32, Option<Actor>) -> T) -> Option<T> {
         let (actor, mut spans) = (self.actor(), self.spans.lock());
         spans.find(id, actor).map(|number| f(&mut spans, number, actor))
+    }
+
+    /// Calls the other subscriber. It may close handles that it has created itself, which this one has not counted.
+    fn forward<T>(&self, call: impl FnOnce(Dispatch) -> T) -> T {
+        let actor = self.actor();
+        self.spans.lock().forwarding.push(actor);
+        let result = call(self.outer());
+        let forwarding = &mut self.spans.lock().forwarding;
+        if let Some(index) = forwarding.iter().rposition(|other| *other == actor) {
+            forwarding.remove(index);
+        }
+        result
     }
 
     /// Returns the number of the span to which a new event or span belongs.
@@ -322,30 +323,25 @@ impl Subscriber for Listener {
     fn exit(&self, span: &Id) {
         self.with_span(span, Spans::exit);
         if !is_own(span) {
-            self.outer().exit(span);
+            self.forward(|outer| outer.exit(span));
         }
     }
 
     fn clone_span(&self, id: &Id) -> Id {
-        if !is_own(id) {
-            return self.outer().clone_span(id);
-        }
         self.with_span(id, |spans, number, _| spans.retain(number));
-        id.clone()
+        if is_own(id) { id.clone() } else { self.outer().clone_span(id) }
     }
 
     fn try_close(&self, id: Id) -> bool {
-        // Another subscriber counts the handles of its spans, some of which it creates itself.
-        if !is_own(&id) && !self.outer().try_close(id.clone()) {
-            return false;
-        }
         let end = |entry| {
             self.with_world(|world| {
                 let now = world.now();
                 world.core.trace.span_ends(entry, now);
             });
         };
-        self.with_span(&id, |spans, number, _| spans.release(number, end)) == Some(true) || !is_own(&id)
+        let is_last = self
+            .with_span(&id, |spans, number, actor| !spans.forwarding.contains(&actor) && spans.release(number, end));
+        if is_own(&id) { is_last == Some(true) } else { self.forward(|outer| outer.try_close(id)) }
     }
 
     fn current_span(&self) -> Current {
@@ -356,6 +352,39 @@ impl Subscriber for Listener {
         let current = spans.current(actor).and_then(|number| spans.get(number));
         current.map_or_else(Current::none, |span| Current::new(span.id.clone(), span.about))
     }
+
+    /// Lets the program reach the layers of its subscriber through a span, as tracing-opentelemetry and tracing-error do.
+    unsafe fn downcast_raw(&self, id: TypeId) -> Option<*const ()> {
+        if id == TypeId::of::<Self>() {
+            return Some(std::ptr::from_ref(self).cast());
+        }
+        let own = subscriber_of_program().filter(|own| !own.is::<NoSubscriber>())?;
+        // SAFETY: a global subscriber is never dropped, so the result outlives `self`.
+        unsafe { global_subscriber(&own)?.downcast_raw(id) }
+    }
+}
+
+/// Returns the global subscriber of the calling thread's program, if that has its own statics.
+fn subscriber_of_program() -> Option<Dispatch> {
+    let programs = try_current().filter(|_| interpose::is_hosting())?.programs.borrow().clone();
+    programs?.subscriber()
+}
+
+/// Returns the subscriber within a global `dispatch`, or `None` if this version of `tracing` stores it differently.
+fn global_subscriber(dispatch: &Dispatch) -> Option<&'static (dyn Subscriber + Send + Sync)> {
+    /// The words of a `Dispatch`: whether it counts its references, and the two halves of a pointer to its subscriber.
+    type Words = [*const (); 3];
+    let words = |dispatch: &Dispatch| {
+        // SAFETY: the sizes are equal, and pointers to trait objects leave no padding.
+        (size_of::<Dispatch>() == size_of::<Words>()).then(|| unsafe { mem::transmute_copy::<_, Words>(dispatch) })
+    };
+    let example = Dispatch::none();
+    let ([global, address, _], [kind, data, methods]) = (words(&example)?, words(dispatch)?);
+    let is_as_expected =
+        global.is_null() && address == std::ptr::from_ref(example.downcast_ref::<NoSubscriber>()?).cast();
+    // SAFETY: the example has shown where the address is, so the remaining word points to the methods.
+    (is_as_expected && kind == global)
+        .then(|| unsafe { mem::transmute::<[*const (); 2], &(dyn Subscriber + Send + Sync)>([data, methods]) })
 }
 
 /// While this value exists, user code that formats fields has no effect on the run.

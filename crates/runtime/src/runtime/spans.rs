@@ -17,6 +17,8 @@ pub(super) struct Spans {
     open: Vec<OpenSpan>,
     /// The numbers of the entered spans, the latest last. Model processes share a thread, so each has its task.
     entered: Vec<(Option<Actor>, u32)>,
+    /// The tasks that are passing the exit or the end of a span to another subscriber.
+    pub(super) forwarding: Vec<Option<Actor>>,
     /// The number of spans so far.
     count: u32,
 }
