@@ -97,9 +97,9 @@ fn events_name_their_spans_with_later_fields_and_across_tasks() {
 fn instrumented_add(count: &AtomicU32) {
     let (span, add) = (info_span!("add"), || tracing::info!(before = count.fetch_add(1, SeqCst), "added"));
     if span.is_disabled() {
-        add()
+        add();
     } else {
-        span.in_scope(add)
+        span.in_scope(add);
     }
     count.fetch_add(1, SeqCst);
 }

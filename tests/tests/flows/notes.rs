@@ -15,7 +15,6 @@ use tumult_sim::{Process, Sim, flow, process};
 /// Whether this incarnation has found the notes of an earlier one.
 static HAS_RESTARTED: AtomicBool = AtomicBool::new(false);
 
-#[expect(clippy::disallowed_methods, reason = "the variable selects the scenario, outside any process")]
 pub(crate) fn declare(sim: &mut Sim) -> Process {
     let bug: &'static str = std::env::var("BUG").unwrap_or_default().leak();
     sim.process("notes", process::tokio(move || serve(bug)).ready_on_port(80))

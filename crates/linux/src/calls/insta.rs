@@ -29,6 +29,7 @@ const SIMULATED: [&[u8]; 3] = [b"pthread_", b"__cxa_", b"dl"];
 pub(super) fn begin_assertion(me: &Thread, variable: &[u8]) -> Option<&'static CStr> {
     static ROOT: LazyLock<Option<CString>> = LazyLock::new(|| {
         let package = real_variable(b"CARGO_MANIFEST_DIR").and_then(|path| path.to_str().ok()).map(PathBuf::from);
+        #[expect(clippy::disallowed_methods, reason = "snapshots are real files of the package")]
         let package = package.or_else(|| std::env::current_dir().ok())?;
         let has_lock = |directory: &&Path| directory.join("Cargo.lock").is_file();
         CString::new(package.ancestors().find(has_lock).unwrap_or(&package).as_os_str().as_bytes()).ok()

@@ -5,6 +5,8 @@
 //! Once the background work is done, `collect` reads the servers, and the clients answer their `questions`. `pace` lets clients
 //! rest, and `expiry` keeps the data that would be gone by then.
 
+#![expect(clippy::disallowed_methods, reason = "senders are unmodified programs, whose clocks are simulated")]
+
 mod collect;
 mod expiry;
 #[cfg(feature = "tokio")]
@@ -82,6 +84,7 @@ pub trait Sender {
 
 /// The course of a flow.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "these facts are independent")]
 pub struct Record<P> {
     /// Its process.
     pub process: ProcessId,

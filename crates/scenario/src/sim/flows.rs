@@ -109,7 +109,9 @@ impl Sim {
         }
         let mut are_tried = || flows.iter().all(|flow| flow.read(|flow| flow.trial.is_some()));
         let has_passed = self.advance(Until::Condition(&mut are_tried));
-        flows.iter().for_each(|flow| flow.update(|flow| flow.may_begin = true));
+        for flow in &flows {
+            flow.update(|flow| flow.may_begin = true);
+        }
         has_passed
     }
 
@@ -154,14 +156,14 @@ impl Sim {
         self.run.world.borrow_mut().disks.end_crash_points(now);
         // A declared fault without an end, such as the loss of a primary, is meant to last.
         if self.has_searched_fault() {
-            self.heal_faults()
+            self.heal_faults();
         } else {
-            self.end_period()
+            self.end_period();
         }
         let (run, flows) = (Rc::clone(&self.run), self.flows.processes());
         let mut have_others_finished = || {
             let world = run.world.borrow();
-            world.clients_left as usize <= flows.iter().filter(|flow| world.processes.get(**flow).is_alive()).count()
+            world.clients_left <= flows.iter().filter(|flow| world.processes.get(**flow).is_alive()).count()
         };
         if self.await_lifted_faults()
             && self.judge_recovery()
@@ -195,8 +197,12 @@ impl Sim {
         if self.config.search.schedule.is_none() {
             flows::await_recovery(self, &others, Audit::Patient.recovery());
             flows::await_recovery(self, &compared, audit.map_or_default(Audit::recovery));
-            all.iter().for_each(|flow| flow.update(|flow| flow.record.is_over = true));
-            others.into_iter().for_each(|flow| self.judge_flow(flow));
+            for flow in &all {
+                flow.update(|flow| flow.record.is_over = true);
+            }
+            for flow in others {
+                self.judge_flow(flow);
+            }
         }
         let collected = self.audit.flows.len();
         flows::collect(

@@ -111,8 +111,10 @@ fn record(results: &Observed<Results>, ended: Ended, pass: Option<PassState>) {
     results.update(|results| {
         if let Some(number) = ended.number {
             results.flow.waiting.remove(&number);
-            pass.iter().for_each(|pass| results.learn_from(pass));
-            results.flow.passes.extend(pass.map(|pass| (number, pass)));
+            if let Some(pass) = pass {
+                results.learn_from(&pass);
+                results.flow.passes.insert(number, pass);
+            }
         }
         // The time is read again, because the list must be sorted by it.
         results.ended.push(Ended { at: time::now(), ..ended });
