@@ -9,7 +9,7 @@ use super::units::{self, Origin, Unit};
 use tumult_base::message::Verb;
 use tumult_base::{OrderBy, VecMap, VecSet, is_value, words};
 use tumult_scenario::fault::Rival;
-use tumult_scenario::races::Hold;
+use tumult_scenario::races::{Hold, Turn};
 use tumult_scenario::requests::{Exchange, Pattern, http};
 use tumult_scenario::sim::RunOutcome;
 
@@ -77,13 +77,23 @@ impl<'a> Workload<'a> {
         ends.map(|index| self.exchange(index).position).all(|position| self.run.listing.period.contains(&position))
     }
 
-    /// Returns the first unit of a kind that the search can hold.
+    /// Returns the first unit of a kind that the search can hold, if possible at each of its calls.
     pub(super) fn held<'w>(&'w self, kind: &'w Kind) -> Option<&'w Unit> {
-        self.units_of(kind).find(|unit| match unit.origin {
+        let units = self.units_of(kind).filter(|unit| match unit.origin {
             Origin::Request | Origin::Background => self.is_in_period(unit),
             Origin::Start => !kind.footprint.written.is_empty(),
             Origin::CrowdedRequest => false,
-        })
+        });
+        units.min_by_key(|unit| unit.calls.last().is_some_and(|last| self.follows_write_of_client(unit, *last)))
+    }
+
+    /// Returns whether a client has written between the start of some background work and one of its calls. The serial orders
+    /// stop the clients at that start, so they would lack the write.
+    fn follows_write_of_client(&self, unit: &Unit, call: usize) -> bool {
+        let is_between = |turn: &Turn| (unit.start + 1..=call).contains(&turn.exchanges);
+        let mut turns = self.run.listing.races.turns.iter();
+        unit.origin == Origin::Background
+            && turns.any(|(request, turn)| is_between(turn) && !http::is_safe(&self.exchange(*request).bytes))
     }
 
     /// Returns all units that the search holds: also the last request of each kind before a limit refuses the next.
@@ -201,6 +211,7 @@ impl<'a> Workload<'a> {
             holds.extend((has_statement && has_synced(call, &self.run.listing)).then_some((index, Hold::Commit)));
             holds.extend((index != held.start).then_some((index, Hold::Request)));
         }
+        holds.retain(|(call, _)| !self.follows_write_of_client(held, *call));
         holds.reverse();
         // A race without a wait for a lock is easier to understand.
         holds.order_by(|(call, _)| self.exchange(*call).operations().any(|it| it.verb == Verb::Commit));
