@@ -93,9 +93,14 @@ impl Dialogue {
         }
         let (mut call, has_failed) = (Call::of(exchange), self.last_failure(model).is_some());
         let next = model.and_then(|model| model.0.get(self.calls.len()));
-        // A retry or a poll belongs to the step that it repeats.
-        let is_step =
-            !has_failed && !call.is_read() && (model.is_none() || next.is_some_and(|step| step.repeats_previous));
+        // A retry or a poll belongs to the step that it repeats. The next step may differ from it only in a header.
+        let is_step = !call.is_read()
+            && match next {
+                Some(step) if step.repeats_previous => {
+                    !has_failed || self.calls.last().is_some_and(|last| last.request != call.request)
+                }
+                _ => model.is_none() && !has_failed,
+            };
         if let Some(earlier) = self.calls.pop_if(|last| exchange.is_http && !is_step && call.repeats(last)) {
             self.has_repetitions |= !call.is_read();
             call.time.start = earlier.time.start;
@@ -158,5 +163,28 @@ impl Dialogue {
             sent.push(self.begun..at);
         }
         SentPass { pass: Pass { number, sent, failure, ..Pass::default() }, calls: self.calls }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn transfer(key: &str) -> Exchange {
+        let bytes = format!("POST /transfers HTTP/1.1\r\nidempotency-key: {key}\r\n\r\n60").into();
+        Exchange { is_http: true, bytes, ..Exchange::default() }
+    }
+
+    #[test]
+    fn step_that_differs_only_in_a_header_is_no_retry() {
+        let answered = |key: &str| Call { reply: b"HTTP/1.1 200 OK\r\n\r\n".into(), ..Call::of(&transfer(key)) };
+        let [first, second] = [["t98", "u98"], ["t99", "u99"]].map(|keys| keys.map(answered));
+        let model = Model::of([(98, &first), (99, &second)]).unwrap();
+        for (key, is_retry) in [("t101", true), ("u101", false)] {
+            let mut dialogue = Dialogue::new(Time::ZERO, usize::MAX);
+            assert!(dialogue.admit(0, &transfer("t101"), Some(&model)));
+            assert_eq!(dialogue.admit(1, &transfer(key), Some(&model)), is_retry);
+            assert_eq!((dialogue.calls.len(), dialogue.has_repetitions), (1, is_retry));
+        }
     }
 }
