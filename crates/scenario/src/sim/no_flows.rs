@@ -15,6 +15,7 @@ impl Flows {
     }
 }
 
+#[expect(clippy::unused_self, reason = "the methods of `flows` have it")]
 impl Sim {
     pub(super) fn try_flows(&mut self) -> bool {
         self.flows.is_empty()
