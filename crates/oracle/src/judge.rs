@@ -101,12 +101,29 @@ type Finding = (Harm, bool, Option<Operation>);
 
 impl Case<'_> {
     fn judgement(&self) -> Judgement {
-        let Nearest { candidate, bounds, is_certain } = self.nearest;
-        let mut differences: Vec<Difference> = vec![];
+        let Nearest { candidate, is_certain, .. } = self.nearest;
         // A later round only tells something new if the earlier ones are as usual.
         let round = |mismatch: &Mismatch| mismatch.group.1.map(|question| question.round);
-        let last_round = candidate.mismatches.iter().filter_map(round).min();
-        for mismatch in candidate.mismatches.iter().filter(|mismatch| round(mismatch) <= last_round) {
+        let rounds: BTreeSet<Round> = candidate.mismatches.iter().filter_map(round).collect();
+        let mut differences = self.differences(&|mismatch| round(mismatch) <= rounds.first().copied());
+        // A failed write may leave something behind, but that does not excuse an acknowledged retry without its effect.
+        if rounds == [Round::Read, Round::Reread].into() && !differences.iter().any(|known| known.is_reliable) {
+            differences.extend(self.differences(&|mismatch| self.lacks_effect_of_retry(mismatch)));
+        }
+        differences.sort_by_key(|difference| (!difference.is_reliable, difference.harm));
+        Judgement { differences, nearest: self.history.schedule(&candidate.extents, false), is_complete: *is_certain }
+    }
+
+    fn lacks_effect_of_retry(&self, mismatch: &Mismatch) -> bool {
+        let is_of_retry = |question: Question| question.round == Round::Reread && self.failed_write(question).is_some();
+        mismatch.group.1.is_some_and(is_of_retry) && !mismatch.fields()[0].is_empty()
+    }
+
+    /// Names the harm in the chosen mismatches of the nearest reference.
+    fn differences(&self, is_chosen: &dyn Fn(&Mismatch) -> bool) -> Vec<Difference> {
+        let Nearest { candidate, bounds, is_certain } = self.nearest;
+        let mut differences: Vec<Difference> = vec![];
+        for mismatch in candidate.mismatches.iter().filter(|mismatch| is_chosen(mismatch)) {
             let is_confirmed = bounds.as_ref().is_some_and(|bounds| bounds.confirm(self.run, mismatch));
             if !is_confirmed && !is_certain {
                 continue;
@@ -130,8 +147,7 @@ impl Case<'_> {
             let views = [self.run, &candidate.view];
             differences.push(Difference { operation, ..Difference::of(mismatch, views, harm, is_reliable) });
         }
-        differences.sort_by_key(|difference| (!difference.is_reliable, difference.harm));
-        Judgement { differences, nearest: self.history.schedule(&candidate.extents, false), is_complete: *is_certain }
+        differences
     }
 
     /// Returns the `usual` writer of a place, or one that takes its role if its client has sent nothing.

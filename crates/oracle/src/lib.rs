@@ -26,6 +26,8 @@ mod noise;
 mod observation;
 mod profile;
 pub mod race;
+#[cfg(test)]
+mod retry_tests;
 mod schedule;
 #[cfg(test)]
 mod tests;
