@@ -118,6 +118,7 @@ pub mod collections;
 pub mod cpu;
 pub mod data;
 pub mod disk;
+mod experiment_file;
 pub mod experiments;
 pub mod failure_modes;
 pub mod fault;
@@ -138,6 +139,7 @@ pub mod time;
 pub mod trace;
 pub mod verdict;
 
+pub use experiment_file::run_file;
 #[doc(inline)]
 pub use tumult_base::{Bytes, Error, Seed, Time};
 #[doc(inline)]

@@ -5,6 +5,7 @@
 mod crash;
 mod deployments;
 mod endings;
+mod file_tests;
 mod instrumented;
 mod kinds;
 mod lookup;

@@ -157,8 +157,11 @@ fn migration(key: &str, words: &mut Words, folder: &Path) -> Result<(), Problem>
 }
 
 fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
-    let found = programs::find(Path::new(name), folder).map_err(|reason| Problem::at(key, reason))?;
-    *name = as_text(key, &found)?;
+    let found = match name.strip_prefix(programs::cargo::PREFIX) {
+        Some(binary) => programs::cargo::binary(binary, folder),
+        None => programs::find(Path::new(name), folder),
+    };
+    *name = as_text(key, &found.map_err(|reason| Problem::at(key, reason))?)?;
     Ok(())
 }
 

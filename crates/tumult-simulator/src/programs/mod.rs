@@ -1,6 +1,7 @@
 //! Finds programs on the real machine, for experiment files, `test`, `exec` and `crash`. `shims` asks version managers,
-//! and `code` finds the scripts in their arguments.
+//! `cargo` builds the binaries of a crate, and `code` finds the scripts in their arguments.
 
+pub(crate) mod cargo;
 pub(crate) mod code;
 mod shims;
 
