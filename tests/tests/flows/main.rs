@@ -42,6 +42,12 @@ fn half_done_write_is_found_by_a_read_that_its_pass_has_not_sent() {
 }
 
 #[test]
+fn story_omits_the_request_at_which_a_failed_pass_is_ended() {
+    let text = run("edits", "erases", false, &["PARTIAL_EFFECT", "the note is erased"]);
+    assert!(!text.lines().any(|line| line.contains("GET /notes") && line.contains("** lost")));
+}
+
+#[test]
 fn write_whose_reply_the_flow_rejects_is_not_lost() {
     run("edits", "busy", true, &[]);
 }

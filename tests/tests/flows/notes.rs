@@ -44,6 +44,9 @@ fn answer(bug: &str, method: &Method, path: &str, body: &[u8]) -> (StatusCode, S
         ("PUT", _) if has_restarted && bug == "busy" && HAS_RESTARTED.swap(false, Ordering::Relaxed) => {
             Ok("busy".into())
         }
+        ("PUT", _) if has_restarted && bug == "erases" && HAS_RESTARTED.swap(false, Ordering::Relaxed) => {
+            store(bug, path, b"").and(Err(io::Error::other("the note is erased")))
+        }
         ("POST", Some("")) => {
             let id = fs::read_dir("/notes").unwrap().count() + 1;
             store(bug, &format!("/notes/{id}"), body).map(|()| format!(r#"{{"id":{id}}}"#))

@@ -113,6 +113,7 @@ impl Traffic<'_> {
             let is_undone = transaction.is_undone();
             numbered.extend(transaction.calls.iter().map(|call| (number, Step::new(call, &self.messages, is_undone))));
         }
+        numbered.retain(|(_, step)| !self.follows_failed_step(&self.messages[step.request]));
         numbered.order_by(|(_, step)| step.sent);
         let mut bounds: VecMap<usize, (usize, usize)> = VecMap::new();
         for (n, (number, _)) in numbered.iter().enumerate() {
@@ -128,6 +129,14 @@ impl Traffic<'_> {
         }
         self.find_origins(&mut steps);
         steps
+    }
+
+    /// Returns whether tumult has kept a request from arriving, because the pass of its function had already failed.
+    fn follows_failed_step(&self, request: &Message) -> bool {
+        let mut flows = self.run.listing.observations.flows.iter();
+        let flow = flows.find(|flow| request.link.is_lost && flow.is_function && flow.client == request.from);
+        let steps = flow.map(|flow| flow.passes.iter().flat_map(|pass| &pass.sent));
+        steps.is_some_and(|mut steps| steps.all(|step| !(step.start..=step.end).contains(&request.at)))
     }
 
     /// Returns the transactions, and one for each other request.
