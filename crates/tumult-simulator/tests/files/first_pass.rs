@@ -77,15 +77,30 @@ fn insertion_races_although_an_update_of_its_table_follows() {
     assert_eq!(first_pass(&search(&text, &BRIEFLY), "races", "POST /sign_up/"), 4);
 }
 
+#[test]
+fn write_races_with_the_one_that_it_makes_fail() {
+    let text = changed(&races::file("redeem/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
+    let text = changed(&text, "title = 'races'", "title = 'notes'");
+    let refused = "{ http = 'http://web:8000/redeem/{n}', method = 'POST', headers.Device = 'other', status = 409 }";
+    let races = [text.clone(), changed(&text, "'POST' }]", &format!("'POST' }}, {refused}]"))]
+        .map(|text| first_pass(&search(&text, &BRIEFLY), "races", "POST /redeem/"));
+    // It is held at its update, its commit and its read.
+    assert_eq!(races, [3, 2 * 3]);
+}
+
 /// Returns the number of request faults in the first pass of a worker that keeps sending a `statement`.
 fn faults_of_worker(statement: &str) -> u64 {
+    faults_among("'worker'", statement)
+}
+
+fn faults_among(workers: &str, statement: &str) -> u64 {
     let text = format!(
         r#"title = 'notes'
         phases = {{ warmup = '0s', baseline = '2s', during = '3s' }}
         servers = [{{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE jobs (n int, done bool); {FUNCTION}' }}]
         workload = [{{ name = 'user', every = '1s', request.sql = 'INSERT INTO jobs VALUES ({{n}}, false)' }}]
         [[machines]]
-        name = 'worker'
+        name = {workers}
         restart = 'always'
         command = ['sh', '-c', 'echo "$0" | psql -h db -U postgres', '{statement} \watch 0.3']"#
     );
@@ -97,6 +112,11 @@ const FUNCTION: &str = "CREATE TABLE beats (n int); CREATE FUNCTION beat() RETUR
 #[test]
 fn poll_that_takes_a_job_counts_beside_one_that_finds_none() {
     assert_eq!(faults_of_worker("UPDATE jobs SET done = true WHERE NOT done"), 2 * 3);
+}
+
+#[test]
+fn worker_stalls_if_it_has_a_peer() {
+    assert_eq!(faults_among("['worker', 'peer']", "SELECT beat()"), 3 + 1);
 }
 
 #[test]

@@ -13,6 +13,10 @@ pub(in crate::search::exhaust) enum BasicFault {
     PowerLoss,
     /// The work overlaps with its own copy.
     Copy,
+    /// It overlaps with a write that is refused if it comes later.
+    RefusedRival,
+    /// Its worker stalls until another one has taken over.
+    Stall,
 }
 
 /// The question that a case can answer for the first pass.

@@ -159,6 +159,16 @@ impl<'a> Requests<'a> {
         Some(self.run.listing.exchanges[self.handled_during(request.index)?].sender)
     }
 
+    /// Returns whether a request belongs to background work, and another machine sends such requests too.
+    pub(super) fn is_shared_work(&self, request: &Request<'_>) -> bool {
+        let is_of_peer = |other: &Request<'_>| {
+            other.exchange.sender != request.exchange.sender
+                && other.exchange.receiver == request.exchange.receiver
+                && other.shape.request == request.shape.request
+        };
+        self.caller(request).is_none() && self.all.iter().filter(|other| other.is_first).any(is_of_peer)
+    }
+
     /// Returns the index of the request that the sender of the one with this `index` probably handles.
     fn handled_during(&self, index: usize) -> Option<usize> {
         let all = &self.run.listing.exchanges;

@@ -36,6 +36,8 @@ pub(super) struct Place {
     pub(super) is_urgent: bool,
     /// The data of the write for which it can stand in the first pass of `auto`.
     pub(super) write: Option<VecSet<String>>,
+    /// Whether it lies in background work that another machine does too.
+    pub(super) is_shared_work: bool,
 }
 
 impl Place {
@@ -43,7 +45,8 @@ impl Place {
         let context = request.shape.context.as_ref().map_or_default(|it| format!(", after {it}"));
         let words = describe(requests.run, request.exchange) + &context;
         let (process, request_at) = (request.exchange.sender, Some(request.exchange.sent));
-        Self { words, process, request_at, disturbances, follows: None, is_urgent: false, write: None }
+        let (follows, is_urgent, write, is_shared_work) = (None, false, None, false);
+        Self { words, process, request_at, disturbances, follows, is_urgent, write, is_shared_work }
     }
 
     /// Returns the aim of one of its faults.
@@ -54,6 +57,7 @@ impl Place {
             What::Cancel(_) => BasicFault::LostReply,
             What::Kill(_) => BasicFault::Kill,
             What::PowerLoss(_) => BasicFault::PowerLoss,
+            What::Pause(_) if self.is_shared_work => BasicFault::Stall,
             _ => return None,
         };
         Some(Aim { fault, data: self.write.clone()? })
@@ -121,7 +125,8 @@ pub(super) fn at_requests<'a>(
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
         });
         let is_urgent = may_write(request.exchange) && oracle.covers(requests.run, request.exchange.sender);
-        Some(Place { is_urgent, write: request.write.clone(), ..Place::at(requests, request, disturbances.collect()) })
+        let (write, is_shared_work) = (request.write.clone(), requests.is_shared_work(request));
+        Some(Place { is_urgent, write, is_shared_work, ..Place::at(requests, request, disturbances.collect()) })
     };
     chosen.filter(|it| !ends_session(it.exchange)).filter_map(place).filter(|it| !it.disturbances.is_empty()).collect()
 }
@@ -208,6 +213,7 @@ pub(super) fn at_suspensions(run: &RunOutcome, focus: &Focus<'_>) -> Vec<Place> 
                 follows: None,
                 is_urgent: true,
                 write: Some(VecSet::new()),
+                is_shared_work: false,
             });
         }
     }

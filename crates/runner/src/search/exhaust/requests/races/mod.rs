@@ -50,6 +50,8 @@ struct Race {
     script: Script,
     fault: PlannedFault,
     chance: Chance,
+    /// Set if it is a candidate for the first pass of `auto`.
+    basic: Option<BasicFault>,
 }
 
 impl Race {
@@ -98,10 +100,7 @@ impl Search {
         }
         let case = |race: Race| {
             let work = held_work(survey, &first, &race.script);
-            let aim = race
-                .script
-                .is_symmetric()
-                .then(|| Aim { fault: BasicFault::Copy, data: held_data(&first, &race.script) });
+            let aim = race.basic.map(|fault| Aim { fault, data: held_data(&first, &race.script) });
             let config = race.config(&config, first.executables.ready_at);
             let pair = race.script.describe_pair();
             // Each write that may overwrite is another way to lose an update.
@@ -162,8 +161,8 @@ fn held_work(survey: &Survey<'_>, run: &RunOutcome, script: &Script) -> String {
         let is_background = !script.is_in_startup && !run.roles.clients.contains(&start.sender);
         return survey.work_of(start.sender, (!is_background).then_some(start.sent));
     }
-    let words = workload::words_of(start);
-    let is_alike = |other: &&Exchange| other.sender == start.sender && workload::words_of(other) == words;
+    let words = units::words_of(start);
+    let is_alike = |other: &&Exchange| other.sender == start.sender && units::words_of(other) == words;
     let counterpart = survey.run.listing.exchanges.iter().rfind(is_alike).unwrap_or(start);
     survey.work_of(start.sender, Some(counterpart.sent))
 }
@@ -195,6 +194,12 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
             let Some(script) = script else { continue };
             let footprint = other.map(|other| &workload.kind_of(other).footprint);
             let is_near = other.is_some_and(|other| workload.share_values(held, other));
+            let is_limit = is_near && other.is_some_and(|other| workload.precedes_refusal(held, other));
+            let basic = if script.is_symmetric() {
+                Some(BasicFault::Copy)
+            } else {
+                is_limit.then_some(BasicFault::RefusedRival)
+            };
             for (call, hold, condition) in places.iter().cloned() {
                 let chance = footprint.map_or(Chance::Conflict, |rival| calls.chance(call, rival));
                 // A write overwrites only if it is held before it happens, and if both sides name the same rows.
@@ -202,7 +207,7 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
                 let what =
                     What::Race(requests.name(workload.exchange(call).sender), rival.clone(), hold == Hold::Commit);
                 let script = Script { order: Order::Overlap(call, hold), ..script.clone() };
-                races.push(Race { script, fault: planned(workload.run, condition, what, None), chance });
+                races.push(Race { script, fault: planned(workload.run, condition, what, None), chance, basic });
             }
         }
     }
@@ -218,7 +223,7 @@ fn gaps_of(workload: &Workload<'_>) -> VecSet<String> {
         let crowded =
             workload.units_of(kind).find(|it| it.origin == Origin::CrowdedRequest && workload.is_in_period(it));
         if let Some(unit) = crowded.filter(|_| workload.held(kind).is_none()) {
-            let request = scripts::words_of(workload.exchange(unit.start));
+            let request = scripts::describe_request(workload.exchange(unit.start));
             gaps.insert(format!("`{request}` was not raced, because it never ran alone; send fewer requests"));
         }
         let calls = workload.held(kind).into_iter().flat_map(|unit| &unit.calls).map(|call| workload.exchange(*call));

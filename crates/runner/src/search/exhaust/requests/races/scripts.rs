@@ -76,7 +76,7 @@ impl Workload<'_> {
         let (work, words) = match unit.origin {
             Origin::Request | Origin::CrowdedRequest => {
                 let request = RawRequest { route: first.route(), bytes: first.bytes.clone() };
-                (Work::Request(request), format!("`{}`", words_of(first)))
+                (Work::Request(request), format!("`{}`", describe_request(first)))
             }
             Origin::Background => {
                 let call = unit.calls.iter().map(|call| self.exchange(*call)).find(|call| touches_data(call));
@@ -117,7 +117,7 @@ impl Workload<'_> {
 }
 
 /// Describes a request, without its headers.
-pub(super) fn words_of(request: &Exchange) -> String {
+pub(super) fn describe_request(request: &Exchange) -> String {
     const SHOWN: usize = 80;
     let text = main_message(request).map_or("", |main| &main.text);
     shortened(text.split(" HTTP/1.1").next().unwrap_or_default(), SHOWN)

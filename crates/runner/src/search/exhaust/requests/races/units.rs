@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::distinct::is_starting;
-use super::super::shape::main_message;
+use super::super::shape::{WORDS, main_message, outline};
 use tumult_base::{OrderBy, Time, VecMap, VecSet};
 use tumult_scenario::requests::{Exchange, Route};
 use tumult_scenario::sim::RunOutcome;
@@ -92,7 +92,40 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
         }
     }
     units.order_by(|unit| unit.start);
+    omit_calls_of_workers(&mut units, all);
     units
+}
+
+/// A worker in the process of a service can make calls during a request. Those are of a kind that its background work has too,
+/// and that most such requests lack.
+fn omit_calls_of_workers(units: &mut [Unit], all: &[Exchange]) {
+    let kind = |call: &usize| (all[*call].sender, kind_of_call(&all[*call]));
+    let background = units.iter().filter(|unit| unit.origin == Origin::Background);
+    let of_workers: VecSet<_> = background.flat_map(|unit| &unit.calls).map(kind).collect();
+    let mut alike = VecMap::<_, Vec<&mut Unit>>::new();
+    for unit in units.iter_mut().filter(|unit| matches!(unit.origin, Origin::Request | Origin::CrowdedRequest)) {
+        alike.get_or_default((unit.process, words_of(&all[unit.start]))).push(unit);
+    }
+    for requests in alike.into_values() {
+        let (mut counts, total) = (VecMap::<_, usize>::new(), requests.len());
+        let kinds = requests.iter().flat_map(|unit| unit.calls.iter().map(kind).collect::<VecSet<_>>());
+        for call in kinds.filter(|call| of_workers.contains(call)) {
+            *counts.get_or_default(call) += 1;
+        }
+        for unit in requests {
+            unit.calls.retain(|call| counts.get(&kind(call)).is_none_or(|count| 2 * count >= total));
+        }
+    }
+}
+
+pub(super) fn words_of(request: &Exchange) -> String {
+    main_message(request).map_or_default(|main| outline(main, WORDS))
+}
+
+/// Returns a text that is equal for calls that differ only in their values.
+pub(super) fn kind_of_call(call: &Exchange) -> String {
+    let kinds = call.operations().map(|operation| operation.kind.clone());
+    kinds.reduce(|all, next| all + ";" + &next).unwrap_or_else(|| words_of(call))
 }
 
 fn requests(run: &RunOutcome) -> Vec<Unit> {
@@ -119,4 +152,36 @@ fn requests(run: &RunOutcome) -> Vec<Unit> {
         units.push(unit);
     }
     units
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_base::message::Message;
+
+    #[test]
+    fn rare_call_of_a_request_is_omitted_only_if_a_worker_makes_it_too() {
+        let texts = ["GET /balance", "read", "claim", "refill"];
+        let all = texts.map(|text| Exchange {
+            request: vec![Message { text: text.into(), ..Message::default() }],
+            ..Exchange::default()
+        });
+        let (read, claim, refill) = (1, 2, 3);
+        let unit = |origin, calls: &[usize]| Unit {
+            origin,
+            process: 0,
+            start: 0,
+            calls: calls.into(),
+            begun: Time::ZERO,
+            ended: Time::ZERO,
+        };
+        let mut units = [&[read][..], &[read, claim], &[read, refill]]
+            .map(|calls| unit(Origin::Request, calls))
+            .into_iter()
+            .chain([unit(Origin::Background, &[claim, read])])
+            .collect::<Vec<_>>();
+        omit_calls_of_workers(&mut units, &all);
+        let calls: Vec<&[usize]> = units.iter().map(|unit| &unit.calls[..]).collect();
+        assert_eq!(calls, [&[read][..], &[read], &[read, refill], &[claim, read]]);
+    }
 }

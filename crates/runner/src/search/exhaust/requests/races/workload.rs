@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::super::shape::{WORDS, has_synced, main_message, may_write, outline};
+use super::super::shape::{has_synced, may_write};
 use super::footprint::{Footprint, touches_data};
-use super::units::{self, Origin, Unit};
+use super::units::{self, Origin, Unit, kind_of_call, words_of};
 use tumult_base::message::Verb;
 use tumult_base::{OrderBy, VecMap, VecSet, is_value, words};
 use tumult_scenario::fault::Rival;
@@ -98,17 +98,25 @@ impl<'a> Workload<'a> {
 
     /// Returns all units that the search holds: also the last request of each kind before a limit refuses the next.
     pub(super) fn all_held(&self) -> impl Iterator<Item = &Unit> {
-        let is_refused =
-            |unit: &Unit| self.exchange(unit.start).reply.as_ref().and_then(|it| http::status(&it.bytes)) >= Some(400);
         self.kinds.iter().flat_map(move |kind| {
             let alike =
                 self.kinds.iter().filter(|other| other.request == kind.request).flat_map(|it| self.units_of(it));
             let first = self.held(kind);
             let later = |unit: &&Unit| first.is_some_and(|first| unit.start > first.start);
-            let refusal = alike.filter(later).filter(|unit| is_refused(unit)).map(|unit| unit.start).min();
+            let refusal = alike.filter(later).filter(|unit| self.is_refused(unit)).map(|unit| unit.start).min();
             let last = self.units_of(kind).filter(later).take_while(|unit| Some(unit.start) < refusal).last();
             first.into_iter().chain(last.filter(|unit| unit.origin == Origin::Request && self.is_in_period(unit)))
         })
+    }
+
+    fn is_refused(&self, unit: &Unit) -> bool {
+        self.exchange(unit.start).reply.as_ref().and_then(|reply| http::status(&reply.bytes)) >= Some(400)
+    }
+
+    /// Returns whether a `held` request succeeds, and a later write that may conflict with it is refused.
+    pub(super) fn precedes_refusal(&self, held: &Unit, later: &Unit) -> bool {
+        (held.origin == Origin::Request && !self.kind_of(held).only_reads && !self.is_refused(held))
+            && (later.start > held.start && !self.kind_of(later).only_reads && self.is_refused(later))
     }
 
     /// Returns the rivals of a unit. Each other request comes with its unit.
@@ -226,15 +234,6 @@ impl<'a> Workload<'a> {
         holds.extend(last.map(|call| (call, Hold::Reply)));
         holds
     }
-}
-
-pub(super) fn words_of(request: &Exchange) -> String {
-    main_message(request).map_or_default(|main| outline(main, WORDS))
-}
-
-/// Returns a text that is equal for calls that differ only in their values.
-fn kind_of_call(call: &Exchange) -> String {
-    call.operations().map(|it| it.kind.clone()).reduce(|all, next| all + ";" + &next).unwrap_or_else(|| words_of(call))
 }
 
 fn values(exchange: &Exchange) -> VecSet<&str> {
