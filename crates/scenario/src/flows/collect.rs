@@ -65,7 +65,7 @@ pub fn collect<C: Client>(sim: &mut Sim, clients: &[&Observed<C>], sight: Sight)
                 is_hurried: record.pace == Pace::Hurried,
                 replies: record.replies.clone(),
                 has_repetitions: record.has_repetitions,
-                is_function: false,
+                is_function: C::IS_FUNCTION,
             }
         }));
     }

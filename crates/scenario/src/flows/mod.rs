@@ -44,6 +44,8 @@ pub type Replies = VecMap<(usize, Option<u64>), Reading>;
 pub trait Client: Send + 'static {
     /// A pass, with the values that later requests about it need.
     type Pass: AsRef<Pass> + AsMut<Pass> + Clone;
+    /// See [`Flow::is_function`](crate::audit::Flow::is_function).
+    const IS_FUNCTION: bool = false;
 
     /// Returns its record.
     fn record(&self) -> &Record<Self::Pass>;

@@ -1,8 +1,11 @@
 //! The few facts about HTTP/1.1 that races and flows need. They come from the bytes, so that a test needs no decoders.
 
+use crate::audit::SAFE_METHODS;
+
 /// Returns whether a request only asks for data.
 pub fn is_safe(request: &[u8]) -> bool {
-    request.starts_with(b"GET /") || request.starts_with(b"HEAD /")
+    let is_method = |method: &&str| request.strip_prefix(method.as_bytes()).is_some_and(|rest| rest.starts_with(b" /"));
+    SAFE_METHODS.iter().any(is_method)
 }
 
 /// Returns whether a request is a write that can be repeated by definition.

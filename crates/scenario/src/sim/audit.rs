@@ -44,7 +44,7 @@ pub struct AuditState {
     /// These clients.
     pub clients: Option<Rc<dyn Clients>>,
     /// Whether the phases may end once their flows work again. A declared check needs all of them.
-    pub may_skip_phases: bool,
+    pub may_end_early: bool,
     /// A time after the startup in which these clients at most log in, and in which no fault can occur.
     pub time_before_passes: Duration,
     /// The data of the servers, once it is read.
@@ -161,7 +161,7 @@ impl Sim {
     fn awaited_recovery(&self) -> Option<(&dyn Clients, Time)> {
         let is_disturbed = self.has_searched_fault();
         let is_due = self.config.search.audit.is_some() && (is_disturbed || self.config.search.only_flow.is_some());
-        let clients = self.audit.clients.as_deref().filter(|_| is_due && self.audit.may_skip_phases)?;
+        let clients = self.audit.clients.as_deref().filter(|_| is_due && self.audit.may_end_early)?;
         let faults = self.fault_outcomes();
         let calm = calm_since(&faults).or_else(|| (!is_disturbed).then_some(self.faults.period.begun_at))?;
         faults.iter().all(|fault| fault.injected_at.is_some() && !fault.is_active()).then_some((clients, calm))
@@ -220,7 +220,7 @@ impl Sim {
             down,
             flows,
             whole_passes: self.audit.whole_passes.clone(),
-            may_end_early: self.audit.may_skip_phases,
+            may_end_early: self.audit.may_end_early,
             last_state,
             settled_from: self.audit.settled_from,
             samples,

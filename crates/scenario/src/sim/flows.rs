@@ -139,7 +139,7 @@ impl Sim {
             self.follow_schedule(begin..begin + DURING, &triggers, |_| ());
         }
         let has_checks = !self.invariants().is_empty() || !self.liveness.requirements.is_empty();
-        self.audit.may_skip_phases = self.has_only_steps() && !has_checks;
+        self.audit.may_end_early = self.has_only_steps() && !has_checks;
         // The first pass leaves data that a fault can destroy.
         if !self.advance_to(begin) {
             return;
@@ -204,13 +204,11 @@ impl Sim {
                 self.judge_flow(flow);
             }
         }
-        let collected = self.audit.flows.len();
         flows::collect(
             self,
             &compared,
             Sight { is_alone: self.has_only_steps(), may_retry: self.invariants().is_empty() },
         );
-        self.audit.flows[collected..].iter_mut().for_each(|flow| flow.is_function = true);
     }
 
     fn judge_flow(&mut self, flow: &Observed<Function>) {

@@ -79,6 +79,7 @@ impl Function {
 
 impl Client for Function {
     type Pass = SentPass;
+    const IS_FUNCTION: bool = true;
 
     fn record(&self) -> &Record<SentPass> {
         &self.record

@@ -156,7 +156,7 @@ impl flows::Sender for Sender<'_> {
 /// Lets the search instruct the clients. Unless the file has checks that need the phases, these end once all flows work again.
 pub(super) fn declare(sim: &mut Sim, definition: &Definition, clients: &[Observed<Results>]) {
     flows::declare(sim, clients);
-    sim.audit_state().may_skip_phases = !definition.has_checks() && !clients.is_empty();
+    sim.audit_state().may_end_early = !definition.has_checks() && !clients.is_empty();
     // A client begins half an interval after its setup.
     let shortest = definition.clients().map(|(_, client)| client.every.0).min();
     sim.audit_state().time_before_passes =
