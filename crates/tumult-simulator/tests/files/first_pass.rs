@@ -78,6 +78,14 @@ fn insertion_races_although_an_update_of_its_table_follows() {
 }
 
 #[test]
+fn client_disconnects_before_and_during_the_commit_of_its_request() {
+    let text = changed(&races::file("order/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
+    let ran = search(&changed(&text, "title = 'races'", "title = 'notes'"), &BRIEFLY);
+    // The other two lose the replies to the commit and to the request.
+    assert_eq!(first_pass(&ran, "requests", "POST /order/"), 2 + 2, "{}", findings(&ran));
+}
+
+#[test]
 fn write_races_with_the_one_that_it_makes_fail() {
     let text = changed(&races::file("redeem/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
     let text = changed(&text, "title = 'races'", "title = 'notes'");

@@ -9,6 +9,8 @@ use tumult_base::VecSet;
 pub(in crate::search::exhaust) enum BasicFault {
     /// The write may have taken effect, but its caller does not learn that.
     LostReply,
+    /// The client goes away, which cancels the handler in many frameworks.
+    Abandonment,
     Kill,
     PowerLoss,
     /// The work overlaps with its own copy.

@@ -55,6 +55,10 @@ impl Place {
         let fault = match fault.what {
             What::Disconnect(_) if condition.pattern()?.reply.is_some() => BasicFault::LostReply,
             What::Cancel(_) => BasicFault::LostReply,
+            // The first call of a request counts too, because nothing has taken effect there that could excuse a refused retry.
+            What::Reset(_) => {
+                return Some(Aim { fault: BasicFault::Abandonment, data: self.write.clone().unwrap_or_default() });
+            }
             What::Kill(_) => BasicFault::Kill,
             What::PowerLoss(_) => BasicFault::PowerLoss,
             What::Pause(_) if self.is_shared_work => BasicFault::Stall,
