@@ -153,7 +153,8 @@ pub struct Flow {
 }
 
 /// One request of a flow.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "these facts are independent")]
 pub struct Step {
     /// Its description without values, such as `PUT /notes/{n}`.
     pub words: String,
@@ -165,6 +166,8 @@ pub struct Step {
     pub status: Option<u16>,
     /// Whether it has been a write with a redirect.
     pub redirects: bool,
+    /// Whether its reply has a token for later steps, whose success then shows its effect. Files log in with `setup`.
+    pub logs_in: bool,
 }
 
 /// One execution of a flow. It ends at its first failure.

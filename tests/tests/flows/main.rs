@@ -32,8 +32,7 @@ fn correct_service_passes_with_evidence_for_each_write() {
 
 #[test]
 fn lost_write_is_found_without_an_assertion() {
-    // The service gives the ID of the lost note to a later one.
-    run("edits", "unsynced", false, &["WRONG_EFFECT", "for n = 101, `PUT /notes/*` succeeded", "loses power"]);
+    run("edits", "unsynced", false, &["LOST_EFFECT", "for n = 101, `PUT /notes/*` succeeded", "loses power"]);
 }
 
 #[test]
@@ -59,6 +58,7 @@ fn flow_must_work_again_in_each_kind_of_test() {
         run(scenario, "stuck", false, &["its flow still fails two minutes after the faults"]);
         run(scenario, "", true, &[]);
     }
+    run("late_restart", "stuck", false, &["`POST /notes` gets status 503 with", "(in the trial passes: status 200)"]);
 }
 
 #[test]
@@ -77,6 +77,12 @@ fn pass_says_what_it_could_not_compare() {
     run("asserts", "", true, &["nothing shows whether `PUT /notes/{n}` takes effect"]);
     run("has_a_typo", "", true, &["`POST /note` is refused with 404 in each pass"]);
     run("edits_two_at_once", "", true, &["the reads and retries of `author`, since it sends several requests at once"]);
+}
+
+#[test]
+fn login_needs_no_evidence_but_its_token() {
+    let text = run("logs_in", "", true, &["nothing shows whether `PUT /notes/{n}` takes effect"]);
+    assert!(!text.contains("whether `POST /login`"));
 }
 
 #[test]

@@ -22,7 +22,7 @@ pub(crate) fn declare(sim: &mut Sim) -> Process {
 
 async fn serve(bug: &'static str) -> io::Result<()> {
     fs::create_dir_all("/notes")?;
-    File::open("/")?.sync_all()?;
+    // On ext4, the first sync of a note also saves this directory.
     HAS_RESTARTED.store(fs::read_dir("/notes")?.count() > 0, Ordering::Relaxed);
     let listener = TcpListener::bind("0.0.0.0:80").await?;
     loop {
@@ -46,6 +46,9 @@ fn answer(bug: &str, method: &Method, path: &str, body: &[u8]) -> (StatusCode, S
         }
         ("PUT", _) if has_restarted && bug == "erases" && HAS_RESTARTED.swap(false, Ordering::Relaxed) => {
             store(bug, path, b"").and(Err(io::Error::other("the note is erased")))
+        }
+        ("POST", None) if path == "/login" => {
+            Ok(format!("token-{:016x}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0)))
         }
         ("POST", Some("")) => {
             let id = fs::read_dir("/notes").unwrap().count() + 1;
@@ -74,10 +77,14 @@ fn store(bug: &str, path: &str, text: &[u8]) -> io::Result<()> {
 
 /// Sends a request, and returns the body of its reply, whatever its status is.
 pub(crate) async fn send(method: Method, path: &str, body: &str) -> flow::Result<String> {
+    send_as("guest", method, path, body).await
+}
+
+pub(crate) async fn send_as(token: &str, method: Method, path: &str, body: &str) -> flow::Result<String> {
     let stream = TokioIo::new(TcpStream::connect("notes:80").await?);
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     tokio::spawn(connection);
-    let request = Request::builder().method(method).uri(path).header("host", "notes");
+    let request = Request::builder().method(method).uri(path).header("host", "notes").header("authorization", token);
     let reply = sender.send_request(request.body(Full::new(Bytes::from(body.to_owned())))?).await?;
     Ok(String::from_utf8(reply.into_body().collect().await?.to_bytes().into())?)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hyper::Method;
 use tumult_sim::{Experiment, Fault, Sim, flow};
 
-use crate::notes::{declare, send};
+use crate::notes::{declare, send, send_as};
 
 /// Creates a note, edits it, and reads it by the ID that the service has chosen.
 async fn edit(n: u64) -> flow::Result {
@@ -57,6 +57,15 @@ fn asserts(sim: &mut Sim) {
 #[ignore = "another test runs it"]
 fn has_a_typo(sim: &mut Sim) {
     with_flow(sim, async |_| send(Method::POST, "/note", "text").await.map(drop));
+}
+
+#[tumult_sim::test(search = "auto", seeds = 2)]
+#[ignore = "another test runs it"]
+fn logs_in(sim: &mut Sim) {
+    with_flow(sim, async |n| {
+        let token = send(Method::POST, "/login", "").await?;
+        send_as(&token, Method::PUT, &format!("/notes/{n}"), "text").await.map(drop)
+    });
 }
 
 #[tumult_sim::test(search = "auto", seeds = 2)]

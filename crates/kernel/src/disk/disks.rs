@@ -31,6 +31,8 @@ pub struct Disks {
     survey: Option<Box<Survey>>,
     /// The model of all disks, whatever their configuration says.
     model: Option<DiskModel>,
+    /// The model of the disks that have no configuration.
+    default_model: DiskModel,
     /// The number of the process and the start of each sync, if a search has asked for them.
     pub syncs: Option<Vec<(u32, Time)>>,
     /// The process whose syncs do not complete for now.
@@ -40,6 +42,7 @@ pub struct Disks {
 #[derive(Debug)]
 struct Slot {
     disk: Disk,
+    is_configured: bool,
     waiters: Vec<Waiter>,
     /// The trace event of the last fault that changed it.
     changed: u32,
@@ -51,9 +54,20 @@ impl Disks {
     /// Adds the disk of the process that was just declared. Its key is derived from the name, so that adding other
     /// processes does not change it.
     pub(crate) fn add(&mut self, name: &str, key: &Key) {
-        let disk =
-            Disk::new(&key.child("disk").child(name), DiskConfig::default().model(self.model.unwrap_or_default()));
-        self.slots.push(Slot { disk, waiters: vec![], changed: NO_EVENT, corrupted: [NO_EVENT; Latent::ALL.len()] });
+        let disk = Disk::new(&key.child("disk").child(name), self.default_config());
+        let corrupted = [NO_EVENT; Latent::ALL.len()];
+        self.slots.push(Slot { disk, is_configured: false, waiters: vec![], changed: NO_EVENT, corrupted });
+    }
+
+    fn default_config(&self) -> DiskConfig {
+        DiskConfig::default().model(self.model.unwrap_or(self.default_model))
+    }
+
+    /// Sets the model of all disks that have no configuration, now or later.
+    pub fn set_default_model(&mut self, model: DiskModel) {
+        self.default_model = model;
+        let config = self.default_config();
+        self.slots.iter_mut().filter(|slot| !slot.is_configured).for_each(|slot| slot.disk.configure(config));
     }
 
     /// Derives new random keys from the current ones; later draws use them.
@@ -63,7 +77,9 @@ impl Disks {
 
     /// Sets the configuration of a process's disk.
     pub fn configure(&mut self, id: ProcessId, config: DiskConfig) {
-        self.slots[id.index()].disk.configure(config.model(self.model.unwrap_or(config.model)));
+        let slot = &mut self.slots[id.index()];
+        slot.disk.configure(config.model(self.model.unwrap_or(config.model)));
+        slot.is_configured = true;
     }
 
     /// Overrides the model of all disks. This must precede the first process.
@@ -247,7 +263,7 @@ impl Disks {
 
     /// Applies or ends a fault. The end of a stall wakes the waiters. Returns `false` if nothing changed.
     pub(crate) fn apply(&mut self, core: &mut Core, id: ProcessId, change: &DiskChange) -> bool {
-        let Slot { disk, waiters, changed, corrupted } = &mut self.slots[id.index()];
+        let Slot { disk, waiters, changed, corrupted, .. } = &mut self.slots[id.index()];
         *changed = core.trace.next_event();
         if let DiskChange::Latent(latent, ..) = change {
             corrupted[*latent as usize] = *changed;

@@ -13,6 +13,14 @@ pub fn is_idempotent(request: &[u8]) -> bool {
     request.starts_with(b"PUT /") || request.starts_with(b"DELETE /")
 }
 
+/// Returns the first line of a message, its headers and its body.
+pub fn split(message: &[u8]) -> [&[u8]; 3] {
+    let after = |end: &[u8]| message.windows(end.len()).position(|bytes| bytes == end).map(|index| index + end.len());
+    let body = after(b"\r\n\r\n").unwrap_or(message.len());
+    let headers = after(b"\r\n").unwrap_or(body);
+    [&message[..headers], &message[headers..body], &message[body..]]
+}
+
 /// Returns a request whose reply will not be compressed.
 pub fn uncompressed(request: &[u8]) -> Vec<u8> {
     without_header(request, b"accept-encoding:")

@@ -12,6 +12,7 @@ use crate::invariant::Observed;
 use crate::process::program;
 use tumult_base::judge::Obligation;
 use tumult_base::{ProcessId, Time};
+use tumult_kernel::disk::DiskModel;
 use tumult_runtime::runtime::{Cause, current, with};
 use tumult_runtime::task::Until;
 
@@ -96,6 +97,8 @@ impl Sim {
         let flow = Function::new(ProcessId(self.processes().len() as u32));
         let flow = self.observed_as((std::any::type_name::<Function>(), ""), true, flow);
         self.flows.0.push(flow.clone());
+        // A search cuts the power without being asked, so its findings must be possible on a usual server.
+        self.run.world.borrow_mut().disks.set_default_model(DiskModel::Ext4);
         flow
     }
 

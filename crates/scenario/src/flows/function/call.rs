@@ -47,8 +47,7 @@ impl Call {
     }
 
     pub(super) fn body(&self) -> &[u8] {
-        let head = self.request.windows(4).position(|bytes| bytes == b"\r\n\r\n");
-        head.map_or(&[], |len| &self.request[len + 4..])
+        http::split(&self.request)[2]
     }
 
     pub(super) fn status(&self) -> Option<u16> {

@@ -18,7 +18,7 @@ use super::{Client, Record};
 use crate::invariant::Observed;
 use crate::requests::Exchange;
 use dialogue::{Dialogue, SentPass};
-use model::Model;
+use model::{Model, UsualStep};
 pub(crate) use sender::run;
 use tumult_base::ProcessId;
 use tumult_kernel::net::tcp::StreamId;
@@ -63,8 +63,15 @@ impl Function {
     }
 
     /// Returns why the flow does not work, if it does not.
-    pub(crate) fn failure(&self) -> Option<&str> {
-        self.record.failure().map(|failure| &*failure.text)
+    pub(crate) fn failure(&self) -> Option<String> {
+        let (pass, failure) = self.record.last_passes().find_map(|pass| Some((pass, &pass.failure.as_ref()?.text)))?;
+        let step = self.model().and_then(|model| model.0.get(pass.acknowledged()));
+        Some(step.map_or_else(
+            || failure.clone(),
+            |UsualStep { words, status, .. }| {
+                format!("`{words}` gets {failure} (in the trial passes: status {status})")
+            },
+        ))
     }
 
     fn model(&self) -> Option<&Model> {

@@ -5,6 +5,10 @@
 
 use super::call::Call;
 use crate::audit::Step;
+use crate::requests::http;
+
+/// A shorter word is no token.
+const TOKEN_LEN_MIN: usize = 16;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Model(pub(super) Vec<UsualStep>);
@@ -21,6 +25,7 @@ pub(super) struct UsualStep {
     pub(super) repeats_previous: bool,
     /// Whether all passes send the same bytes.
     pub(super) is_shared: bool,
+    logs_in: bool,
     /// The parts of its request, if it is a read and all are known.
     template: Option<Vec<Part>>,
 }
@@ -57,6 +62,7 @@ impl Model {
             is_specific: usual.target.contains(&None) || !usual.call.is_read() && !usual.is_shared,
             status: Some(usual.status).filter(|status| *status >= 400),
             redirects: false,
+            logs_in: usual.logs_in,
         };
         Step::numbered(self.0.iter().map(step).collect())
     }
@@ -88,6 +94,7 @@ impl UsualStep {
             words: format!("{} {}", call.line()[0], path.split('?').next().unwrap_or_default()),
             repeats_previous: index > 0 && call.repeats(&examples[1].1[index - 1]),
             is_shared: first.request == call.request,
+            logs_in: logs_in(examples[1].1, index),
             template: call.is_read().then(|| template(examples, index)).flatten(),
         })
     }
@@ -115,6 +122,15 @@ impl UsualStep {
         // Its header has the length of the usual body.
         Some(Call { request, ..self.call.clone() }).filter(|call| call.body().len() == self.call.body().len())
     }
+}
+
+/// Returns whether the reply to a step has a long new word that a later request presents in a header.
+fn logs_in(calls: &[Call], step: usize) -> bool {
+    let (earlier, later) = calls.split_at(step + 1);
+    let mut presented = later.iter().flat_map(|call| parts(http::split(&call.request)[1]));
+    let (given, known) =
+        (parts(&calls[step].reply), earlier.iter().flat_map(|call| parts(&call.request)).collect::<Vec<_>>());
+    presented.any(|word| word.len() >= TOKEN_LEN_MIN && given.contains(&word) && !known.contains(&word))
 }
 
 fn template(examples: [Example<'_>; 2], step: usize) -> Option<Vec<Part>> {

@@ -89,10 +89,11 @@ impl FunctionSender<'_> {
             if dialogue.lacks_decoder {
                 current().fail(Cause::Setup { message: NO_DECODER.into() }, None);
             }
-            let steps = dialogue.calls.iter().filter(|_| dialogue.irregularity.is_none());
+            let mut steps = dialogue.calls.iter().filter(|_| dialogue.irregularity.is_none());
             let described =
                 |call: &Call| Some(format!("`{}` gets {}", call.line().join(" "), call.failure(None)?.text));
-            let Some(why) = steps.clone().find_map(described).or(ending.result.err().map(|Error(text)| text)) else {
+            let reasons = steps.find_map(described).into_iter().chain(ending.result.err().map(|Error(text)| text));
+            let Some(why) = reasons.reduce(|step, error| format!("{step}; {error}")) else {
                 return Ok((dialogue, ending.at - begun));
             };
             furthest.take_if(|(sent, _)| *sent < dialogue.calls.len());

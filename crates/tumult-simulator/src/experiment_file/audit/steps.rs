@@ -17,6 +17,7 @@ pub(in crate::experiment_file) fn of(client: &Client) -> Vec<Step> {
         is_read: request.is_read(),
         status: request.status,
         redirects: false,
+        logs_in: false,
         is_specific: request
             .texts()
             .any(|(key, text)| !["expect", "headers"].contains(&key) && values.fill(text) != *text),

@@ -62,7 +62,7 @@ impl Judge {
         for (write, places) in profile.evidence() {
             let (words, flow) = (wording.step(write), wording.flow(write));
             match flow.steps[write.step].status {
-                _ if !places.is_empty() => {}
+                _ if !places.is_empty() || flow.steps[write.step].logs_in => {}
                 // A function has not said that it expects this status.
                 Some(status @ 400..) if flow.is_function => ledger.miss(unseen, words, &|| {
                     format!("`{words}` is refused with {status} in each pass; correct it, or allow it by its words")

@@ -29,7 +29,7 @@ pub(in crate::search::exhaust) fn of(run: &RunOutcome) -> Vec<Flow> {
         passes.get_or_default((request.sender, words)).push(pass);
     }
     let flow = |((client, words), passes): ((u32, String), _)| {
-        let step = Step { is_read: is_read(&words), words, is_specific: false, status: None, redirects: false };
+        let step = Step { is_read: is_read(&words), words, ..Step::default() };
         Flow { client, steps: vec![step], passes, ..Flow::default() }
     };
     passes.into_iter().map(flow).collect()
