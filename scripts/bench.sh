@@ -34,19 +34,19 @@ if wants stream tcp http; then peer turmoil; fi
 
 rate() { awk 'NF > 1 { if ($(NF-1) > best) best = $(NF-1) } END { print best + 0 }'; }
 
-row() { # workload, target if it has one; then ours and theirs, each a command and its arguments in one word
+row() { # workload, target; then ours and theirs, each a command and its arguments in one word
   local us='' them=''
   for _ in $(seq "${ROUNDS:-3}"); do
     us+=$($3)$'\n'
     them+=$($4)$'\n'
   done
   awk -v w="$1" -v a="$(rate <<<"$us")" -v b="$(rate <<<"$them")" -v t="$2" \
-    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, a / b, t == "" ? "-" : ">= " t }'
+    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, a / b, ">= " t }'
 }
 
 printf '%-12s%14s%14s%8s%9s\n' workload ours peer ratio target
 for w in ${only:-${all[*]}}; do
-  case $w in pingpong) target=10 ;; seeds) target=4 ;; stream) target=1 ;; tcp) target='' ;; *) target=2.5 ;; esac
+  case $w in pingpong) target=10 ;; seeds) target=4 ;; stream | tcp) target=2 ;; *) target=2.5 ;; esac
   case $w in
     turns) continue ;;
     stream) row "$w" "$target" "$native $w" "$peers/turmoil/release/turmoil $w" ;;
@@ -80,6 +80,7 @@ compare() { # title, the two workloads, target of the ratio of their rates
     'BEGIN { printf "%-34s%14.0f%14.0f%8.2f%9s\n", w, a, b, a / b, t }'
 }
 echo
+compare 'stream / only its copies and hash' stream copies ''
 compare 'plain / recorded' pingpong recorded '<= 2'
 compare 'an event of 16 / of 500 in mesh' mesh16 mesh500 '<= 1.5'
 compare 'two jobs / one' seeds2 seeds '>= 1.8'

@@ -6,12 +6,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "measures with the machine's clock, and reads its arguments")]
 
+use std::hint::black_box;
 use std::time::Instant;
 
 mod workloads;
 use workloads::{
-    BEATS, DEVICES, MESH_PACKETS, SEEDS, SLEEPERS, SLEEPS, STREAM_BYTES, idle, mesh, messages, messages_recorded,
-    seeds, stream, timers,
+    BEATS, CHUNK, DEVICES, MESH_PACKETS, SEEDS, SLEEPERS, SLEEPS, STREAM_BYTES, idle, mesh, messages,
+    messages_recorded, seeds, stream, timers,
 };
 
 fn wanted(workload: &str) -> bool {
@@ -29,6 +30,23 @@ fn timed(workload: &str, run: impl Fn() -> u64) {
         .collect();
     let best = rates.iter().copied().fold((0.0, 0, 0.0), |a, b| if b.0 > a.0 { b } else { a });
     println!("{:<12}{workload:<12}{:>12}{:>12.4} s{:>14.0} /s", "tumult", best.1, best.2, best.0);
+}
+
+/// Does the least that `stream` needs, without a simulation: copies each byte into a window, hashes it, and copies it out.
+fn copies() -> u64 {
+    let (sent, mut received, mut window) = (vec![7; CHUNK], vec![0; CHUNK], vec![0; 128 << 10]);
+    let mut hash = 0;
+    for _ in 0..STREAM_BYTES / window.len() {
+        for chunk in window.chunks_mut(CHUNK) {
+            chunk.copy_from_slice(black_box(&sent));
+            hash = tumult_base::fold::fold_bytes(hash, chunk);
+        }
+        for chunk in window.chunks(CHUNK) {
+            black_box(&mut received).copy_from_slice(chunk);
+        }
+    }
+    black_box(hash);
+    STREAM_BYTES as u64
 }
 
 fn main() {
@@ -55,6 +73,9 @@ fn main() {
             stream(1);
             STREAM_BYTES as u64
         });
+    }
+    if wanted("copies") {
+        timed("copies", copies);
     }
     for (workload, jobs) in [("seeds", 1), ("seeds2", 2)] {
         if wanted(workload) {

@@ -18,7 +18,6 @@ use std::process::Command;
 /// # Panics
 /// Panics if the experiment fails, if the file is invalid, or if `cargo tumult` is not installed.
 #[track_caller]
-#[expect(clippy::test_attr_in_doctest, reason = "the example shows a whole test")]
 #[expect(clippy::disallowed_methods, reason = "starts the cargo that runs the test, outside any simulation")]
 pub fn run_file(path: impl AsRef<Path>) {
     let path = Path::new(".").join(path);

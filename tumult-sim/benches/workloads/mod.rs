@@ -51,7 +51,7 @@ pub(crate) const ANSWERED: Invariant<Counts> = Invariant {
 };
 
 pub(crate) const STREAM_BYTES: usize = 64 << 20;
-const CHUNK: usize = 16 << 10;
+pub(crate) const CHUNK: usize = 16 << 10;
 
 /// Sends 64 MiB in writes of 16 KiB over one connection. The receiver confirms the end with one byte.
 pub(crate) fn stream(seed: u64) -> Report {
