@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::audit::{Answer, Reading, SAFE_METHODS};
+use crate::audit::{Answer, Reading};
 use crate::requests::{Exchange, Route, http};
 use tumult_base::{ProcessId, Time, shortened};
 use tumult_runtime::runtime::with;
@@ -38,7 +38,7 @@ impl Call {
     }
 
     pub(super) fn is_read(&self) -> bool {
-        SAFE_METHODS.contains(&self.line()[0])
+        http::is_safe(&self.request)
     }
 
     /// Returns whether it asks for the same as another call, whatever its headers and its machine are.

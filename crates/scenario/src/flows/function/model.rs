@@ -9,6 +9,8 @@ use crate::requests::http;
 
 /// A shorter word is no token.
 const TOKEN_LEN_MIN: usize = 16;
+/// The parts of the names of the headers that carry one.
+const CREDENTIALS: [&str; 5] = ["auth", "cookie", "token", "session", "api-key"];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Model(pub(super) Vec<UsualStep>);
@@ -124,10 +126,15 @@ impl UsualStep {
     }
 }
 
-/// Returns whether the reply to a step has a long new word that a later request presents in a header.
+/// Returns whether the reply to a step has a long new word that a later request presents as a credential.
 fn logs_in(calls: &[Call], step: usize) -> bool {
     let (earlier, later) = calls.split_at(step + 1);
-    let mut presented = later.iter().flat_map(|call| parts(http::split(&call.request)[1]));
+    let is_credential = |header: &&[u8]| {
+        let name = header.split(|byte| *byte == b':').next().map_or_default(String::from_utf8_lossy).to_lowercase();
+        CREDENTIALS.iter().any(|part| name.contains(part))
+    };
+    let headers = later.iter().flat_map(|call| http::split(&call.request)[1].split(|byte| *byte == b'\n'));
+    let mut presented = headers.filter(is_credential).flat_map(parts);
     let (given, known) =
         (parts(&calls[step].reply), earlier.iter().flat_map(|call| parts(&call.request)).collect::<Vec<_>>());
     presented.any(|word| word.len() >= TOKEN_LEN_MIN && given.contains(&word) && !known.contains(&word))
@@ -172,4 +179,21 @@ fn messages(calls: &[Call]) -> Vec<Vec<&[u8]>> {
 fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     let is_in_word = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_%".contains(byte);
     bytes.chunk_by(|one, next| is_in_word(one) == is_in_word(next)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::requests::Exchange;
+
+    #[test]
+    fn only_a_word_that_returns_as_a_credential_is_a_login() {
+        let call = |header: &str, reply: &str| {
+            let bytes = format!("POST / HTTP/1.1\r\n{header}\r\n\r\n").into();
+            Call { reply: reply.into(), ..Call::of(&Exchange { bytes, ..Exchange::default() }) }
+        };
+        let is_login =
+            |name| logs_in(&[call("", "0123456789abcdef"), call(&format!("{name}: 0123456789abcdef"), "")], 0);
+        assert_eq!(["Authorization", "X-Api-Key", "If-Match"].map(is_login), [true, true, false]);
+    }
 }
