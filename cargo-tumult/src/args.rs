@@ -201,7 +201,7 @@ pub(crate) struct Run {
     /// `requests` injects faults at each distinct request of one run, and `races` overlaps them.
     #[arg(long, value_name = "KIND", value_parser = ["auto", "seeds", "rates", "guided", "portfolio", "requests", "races"])]
     pub(crate) search: Option<String>,
-    /// Restrict `auto`, or a request or race search, to a machine, to `startup`, or to the requests with these words. Can be repeated.
+    /// Restrict `auto`, or a request or race search, to a machine, to `startup`, to `deploy`, or to the requests with these words. Can be repeated.
     #[arg(long, value_name = "PART")]
     pub(crate) focus: Vec<String>,
     /// Disk model, which decides what survives a power loss [default: as declared, or ext4 for experiment files and

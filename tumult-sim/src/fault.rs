@@ -10,6 +10,7 @@
 //! the system claims to tolerate.
 
 pub use tumult_scenario::fault::{
-    Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, Rival, RollingUpgrade, Signal,
-    What, When, ahead, behind, blocking_point, cancellable, load_factor, point, quiet_since,
+    Between, Budget, Condition, Fault, FaultKind, OldPrimary, Outcome, Plan, PlannedFault, Profile, Rival,
+    RollingUpgrade, Rollout, Signal, What, When, ahead, behind, blocking_point, cancellable, load_factor, point,
+    quiet_since,
 };

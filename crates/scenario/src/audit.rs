@@ -27,6 +27,8 @@ pub enum Audit {
 
 impl Audit {
     const LONG: Duration = Duration::from_secs(120);
+    /// A recovery that takes longer is listed, and halts a deploy.
+    pub const SLOW_RECOVERY: Duration = Duration::from_secs(30);
 
     /// Returns the time for which a client keeps sending requests that fail.
     pub const fn recovery(self) -> Duration {
@@ -57,7 +59,7 @@ pub enum Stop {
 impl From<FaultKind> for Stop {
     fn from(kind: FaultKind) -> Self {
         match kind {
-            FaultKind::Shutdown => Self::Shutdown,
+            FaultKind::Shutdown | FaultKind::ShutdownAll => Self::Shutdown,
             FaultKind::Kill | FaultKind::Restart => Self::Kill,
             FaultKind::PowerLoss | FaultKind::PowerCycle => Self::PowerLoss,
             _ => Self::None,
@@ -76,6 +78,39 @@ pub struct Tolerance {
     pub spared: Vec<String>,
 }
 
+/// The facts from which a search derives the daily operations of a machine.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "these facts are independent")]
+pub struct Machine {
+    /// The time that it has for a shutdown.
+    pub grace: Duration,
+    /// Whether it runs an unmodified program or an executable.
+    pub is_program: bool,
+    /// Whether it can be deployed.
+    pub has_new_release: bool,
+    /// Whether it has further processes at the end of the run.
+    pub has_children: bool,
+    /// Whether it is a primary that can fail over.
+    pub has_standby: bool,
+    /// Whether sentinels choose its successor, so that its name does not move.
+    pub elects_successor: bool,
+}
+
+/// The way in which a machine has taken a shutdown of a search.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Shutdown {
+    /// Its number.
+    pub machine: u32,
+    /// The time that it has had.
+    pub grace: Duration,
+    /// The indexes of the requests that it had read, but not answered, at the signal.
+    pub accepted: Vec<usize>,
+    /// Whether its program has a handler for the signal, and has not died of it.
+    pub is_handled: bool,
+    /// Whether it has not exited by itself.
+    pub was_killed: bool,
+}
+
 /// The facts about one run.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Observations {
@@ -85,6 +120,10 @@ pub struct Observations {
     pub surging: Vec<u32>,
     /// `None` if the test declares no random faults.
     pub tolerance: Option<Tolerance>,
+    /// The declared processes, by their numbers.
+    pub machines: VecMap<u32, Machine>,
+    /// The shutdowns of the search.
+    pub shutdowns: Vec<Shutdown>,
     /// Whether the faults have exceeded a declared budget.
     pub is_over_budget: bool,
     /// The time in which clients work and faults can occur.

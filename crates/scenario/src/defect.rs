@@ -50,6 +50,10 @@ pub enum Sign {
     ExtraRow,
     /// The retry of a test has repeated a write.
     RepeatedRetry,
+    /// A machine exits without answering a request that it has accepted.
+    Dropped,
+    /// It does not exit within its grace period.
+    Killed,
 }
 
 /// One harm at one place. A fact is missing if it does not apply, or if an earlier release has not stored it.

@@ -14,6 +14,7 @@ pub mod invariant;
 #[cfg(not(all(answers_libc, feature = "programs")))]
 #[path = "no_linux.rs"]
 pub mod linux;
+pub mod operator;
 pub mod process;
 pub mod races;
 pub mod requests;

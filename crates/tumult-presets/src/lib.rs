@@ -6,6 +6,7 @@ pub mod clients;
 mod database;
 mod dump;
 mod etcd;
+mod failover;
 mod installation;
 mod mariadb;
 mod nats;

@@ -4,8 +4,9 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use tumult_scenario::process::{Command, command};
-use tumult_scenario::sim::Sim;
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
+use crate::failover;
 use crate::installation::{Package, search};
 use crate::options::Options;
 use crate::servers::{Endpoint, Node, Servers, start_together};
@@ -124,16 +125,22 @@ impl Redis {
         };
         let primary = server(&self.name, "").ready_on_port(ENDPOINT.port);
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
-        let password = self.options.get("requirepass").map(str::to_owned);
-        crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
-            crate::dump::redis(at, scope, password.as_deref())
-        });
         for name in self.names("replica", self.replicas) {
             let replica = server(&name, &format!("replicaof {} {}\n", self.name, ENDPOINT.port))
                 .ready_on_output("REPLICA sync: Finished with success");
             nodes.push(Node::declare(sim, &name, ENDPOINT, replica));
         }
         let sentinels = self.declare_sentinels(sim, &executable, &nodes);
+        let password = self.options.get("requirepass").map(str::to_owned);
+        if let [primary, replica, ..] = &nodes[..] {
+            let standby = failover::redis([primary, replica], sentinels.first(), password.as_deref());
+            sim.declare_standby(primary.process(), standby);
+        }
+        let (name, sentinel) = (self.name.clone(), sentinels.first().map(Node::address));
+        crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
+            let elected = sentinel.as_ref().map(|sentinel| failover::elected(sentinel, &name)).transpose()?;
+            crate::dump::redis(elected.as_deref().unwrap_or(at), scope, password.as_deref())
+        });
         Servers { nodes, sentinels }
     }
 

@@ -117,6 +117,8 @@ pub struct Process {
     pub signals: u64,
     /// Signals that it handles, so that they do not kill it. An unmodified program has all bits set.
     pub takes_signals: u64,
+    /// Signals that have reached its unmodified program without a handler.
+    pub unhandled_signals: u64,
     /// Signals for which a task waits through the API of the simulation. The handlers of an unmodified program do not
     /// get them.
     pub awaits_signals: u64,
@@ -196,6 +198,7 @@ impl Process {
         self.asked_to_end = false;
         self.signals = 0;
         self.takes_signals = 0;
+        self.unhandled_signals = 0;
         self.awaits_signals = 0;
         self.grace_until = None;
         self.restarts_at = None;
@@ -253,6 +256,7 @@ impl Processes {
             waits_for_step: vec![],
             signals: 0,
             takes_signals: 0,
+            unhandled_signals: 0,
             leaves_locks: false,
             awaits_signals: 0,
             release: None,

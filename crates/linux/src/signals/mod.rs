@@ -365,6 +365,9 @@ fn perform_action(me: &Thread, signal: c_int, origin: Origin) {
         DEFAULT => me.process.inherited_action(signal).unwrap_or(DEFAULT),
         action => action,
     };
+    if me.process.is_first() && matches!(action.handler, libc::SIG_IGN | libc::SIG_DFL) {
+        runtime::with(|world| world.processes.get_mut(me.process.id).unhandled_signals |= bit(signal));
+    }
     match action.handler {
         libc::SIG_IGN => {}
         libc::SIG_DFL if bit(signal) & IGNORED_BY_DEFAULT != 0 => {}

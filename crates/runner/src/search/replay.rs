@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use super::token::{FileHashes, Token};
 use tumult_base::{Error, Kind, Redraw, Seed};
+use tumult_scenario::fault::FaultKind;
 
 /// The test and the seed of a replay token.
 ///
@@ -37,6 +38,8 @@ pub struct Replay {
     pub has_executables: bool,
     /// Whether `search = "auto"` has made the run.
     pub is_of_auto: bool,
+    /// Whether the run has a deploy.
+    pub has_deploy: bool,
 }
 
 impl FromStr for Replay {
@@ -47,7 +50,8 @@ impl FromStr for Replay {
     fn from_str(text: &str) -> Result<Self, Error> {
         let token: Token = text.parse()?;
         let warnings = token.warnings();
-        let plan = token.plan()?.map(|plan| plan.to_string());
+        let plan = token.plan()?;
+        let has_deploy = plan.iter().flatten().any(|fault| fault.what.kind() == FaultKind::Deploy);
         let parts = token.test.split_once("::").and_then(|(package, rest)| Some((package, rest.split_once("::")?)));
         let Some((package, (target, path))) = parts else {
             let message = format!(
@@ -63,12 +67,13 @@ impl FromStr for Replay {
             package: package.to_owned(),
             target: target.to_owned(),
             path: path.to_owned(),
-            plan,
+            plan: plan.map(|plan| plan.to_string()),
             test: token.test.clone(),
             seed: Redraw::seed_of_run(token.seed, &token.redraws),
             warnings,
             has_executables: token.files != FileHashes::default(),
             is_of_auto: token.site.is_some(),
+            has_deploy,
         })
     }
 }

@@ -209,6 +209,10 @@ impl Pipeline<'_, '_> {
                 }
             }
         }
+        while self.x.is_operating() && self.sample_until(self.x.now() + Duration::from_secs(1)) {
+            (self.times.rollback, self.times.end) = (self.x.now(), self.x.now());
+            self.check_hypotheses(ProbeMode::Continuous);
+        }
         self.x.inner().world.borrow_mut().disks.end_crash_points(self.times.rollback);
         obligations::record_load(self.x, checks);
         for action in started {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::{Between, PlannedFault, When};
+use super::{Between, PlannedFault, Rollout, When};
+use crate::operator::Operation;
 use crate::requests::Pattern;
 use tumult_base::{
     DiskChange, DiskChangeInternals as _, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId,
@@ -35,6 +36,10 @@ pub(super) enum Action {
     Install(ProcessId, Release),
     /// Sends the signal with this number to one child whose command line contains `name`.
     SignalChild { machine: ProcessId, name: String, signal: i32 },
+    /// Sends the stop signal of a machine to all of its children.
+    StopChildren(ProcessId),
+    /// Hands the fault to an operator, which also ends it.
+    Operate(Operation),
     /// Resets the connection of the request for which the fault has waited.
     Disconnect(ProcessId),
     /// Answers that request with an error.
@@ -50,7 +55,11 @@ pub(super) enum Action {
 impl Compiled {
     /// Returns whether the fault stays active until it is healed.
     pub(super) fn needs_healing(&self) -> bool {
-        !self.heal.is_empty() || matches!(self.action, Some(Action::Withhold(_)))
+        !self.heal.is_empty() || matches!(self.action, Some(Action::Withhold(_))) || self.is_operation()
+    }
+
+    pub(super) const fn is_operation(&self) -> bool {
+        matches!(self.action, Some(Action::Operate(_)))
     }
 
     /// Returns all effects of the fault until it is healed.
@@ -152,14 +161,27 @@ impl EffectBuilder<'_> {
         Ok(())
     }
 
+    fn require_new_release(&self, p: ProcessId) -> Result<(), Error> {
+        if self.known.upgradable.contains(p) {
+            return Ok(());
+        }
+        let (fault, name) = (self.fault, self.known.processes[p.index()]);
+        let message = format!("compile the plan, `{fault}`: `{name}` has one release; call `sim.new_release` for it");
+        Err(Error::new(Kind::Plan, message))
+    }
+
+    /// Deploys to these processes. Fails if one of them lacks the release.
+    pub(super) fn deploy(&mut self, processes: &[ProcessId], rollout: Rollout) -> Result<(), Error> {
+        if rollout != Rollout::Unchanged {
+            processes.iter().try_for_each(|p| self.require_new_release(*p))?;
+        }
+        self.action = Some(Action::Operate(Operation::Deploy(processes.to_vec(), rollout)));
+        Ok(())
+    }
+
     /// Stops a process, and starts it with another release. Fails if it has only one.
     pub(super) fn install(&mut self, p: ProcessId, release: Release) -> Result<(), Error> {
-        if !self.known.upgradable.contains(p) {
-            let (fault, name) = (self.fault, self.known.processes[p.index()]);
-            let message =
-                format!("compile the plan, `{fault}`: `{name}` has one release; call `sim.new_release` for it");
-            return Err(Error::new(Kind::Plan, message));
-        }
+        self.require_new_release(p)?;
         self.action = Some(Action::Install(p, release));
         match self.fault.lasts {
             Some(grace) => self.shut_down(p, grace),

@@ -71,7 +71,7 @@ impl Profile {
                 let Some(allowed) = atlas.zone(process, self.weights.contains_key(&kind)) else { continue };
                 *zone = allowed;
             }
-            if let (What::Shutdown(_, grace), Some(period)) = (&mut what, self.grace) {
+            if let (What::Shutdown(_, grace) | What::ShutdownAll(_, grace), Some(period)) = (&mut what, self.grace) {
                 (*grace, lasts) = (period, within(end, at, lasts.saturating_add(period)));
                 if lasts < period {
                     continue;
@@ -302,7 +302,14 @@ f6 at 9.784s pause n2 for 216ms
                 Signal | LoseMessage | Upgrade | Rollback | KillChild | SignalChild | SlowThreads | PowerCycle
             ) || [FaultKind::Disconnect, FaultKind::Reject, FaultKind::Cancel, FaultKind::Withhold, FaultKind::Race]
                 .contains(&kind)
-                || kind == FaultKind::Surge
+                || [
+                    FaultKind::Surge,
+                    FaultKind::ShutdownAll,
+                    FaultKind::Deploy,
+                    FaultKind::Failover,
+                    FaultKind::KeepBusy,
+                ]
+                .contains(&kind)
         };
         let of_itself =
             || FaultKind::ALL.into_iter().filter(|k| anywhere(*k) && k.latent().is_none() && !asked_for(*k));

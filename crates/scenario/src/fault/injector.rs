@@ -2,9 +2,11 @@
 
 mod inspect;
 mod lifting;
+mod operations;
 mod programs;
 mod replan;
 mod requests;
+mod shutdowns;
 
 pub(crate) use lifting::LIFTED;
 pub(crate) use replan::replaceable_before;
@@ -15,9 +17,10 @@ use super::layers::{self, Layers};
 use super::moment::Moment;
 use super::outcome::Step;
 use super::{Outcome, OutcomeInternals as _, Plan, PlannedFault, What, When};
+use crate::audit::Shutdown;
 use crate::requests::Log;
 use inspect::{is_met_at_once, obstacle, restoring_effect, uses};
-use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, Time};
+use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, Time, VecMap};
 use tumult_kernel::trace::{Kind, NO_EVENT};
 use tumult_kernel::world::World;
 
@@ -47,6 +50,8 @@ pub(crate) struct Injector {
     watches: Vec<requests::Watch>,
     /// A fault that has just hit a request, and [`Hit::was_serving`].
     last_hit: Option<(usize, bool)>,
+    /// The shutdowns of a search, by the indexes of their faults.
+    shutdowns: VecMap<usize, Shutdown>,
     next_overlay: u32,
     outcomes: Vec<Outcome>,
     /// Number of active faults, and the end of the last one.
@@ -263,7 +268,7 @@ impl Injector {
                 let result = self.reject(world, n, sender);
                 return self.record_action(world, n, reached, result);
             }
-            Some(Action::SignalChild { .. } | Action::Cancel(_) | Action::Race) => {
+            Some(Action::SignalChild { .. } | Action::Cancel(_) | Action::Race | Action::Operate(_)) => {
                 self.due_in_program = Some((n, reached));
                 return;
             }
@@ -275,6 +280,7 @@ impl Injector {
                 }
                 done = true;
             }
+            Some(Action::StopChildren(_)) => self.due_in_program = Some((n, reached)),
             None => {}
         }
         let effects = self.faults[n].compiled.inject.clone();
@@ -293,6 +299,7 @@ impl Injector {
             return self.skip(world, n, why_not.unwrap_or_else(|| "it could have no effect as things were".into()));
         }
         self.record_injection(world, n, reached, "");
+        self.begin_shutdown(world, n);
     }
 
     /// Notes the `result` of an action: its detail, or why it is skipped.
@@ -365,6 +372,7 @@ impl Injector {
 
     fn heal_now(&mut self, world: &mut World, n: usize) {
         self.release_reply(world, n);
+        self.end_shutdown(world, n);
         let effects = self.faults[n].compiled.heal.clone();
         for effect in &effects {
             if layers::setting(effect).is_some() {

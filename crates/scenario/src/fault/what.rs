@@ -96,13 +96,16 @@ impl Plain for Bytes {}
 impl Plain for Duration {}
 impl Plain for Latent {}
 impl Plain for NameFailure {}
+impl Plain for super::OldPrimary {}
 impl Plain for Probability {}
 impl Plain for RangeInclusive<u32> {}
 impl Plain for Rival {}
+impl Plain for super::Rollout {}
 impl Plain for Signal {}
 impl Plain for String {}
 impl Plain for Zone {}
 impl Plain for bool {}
 impl Plain for i64 {}
+impl Plain for u16 {}
 impl Plain for u32 {}
 impl Plain for u64 {}

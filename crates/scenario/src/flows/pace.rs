@@ -69,9 +69,13 @@ impl<C: Client> Clients for Paced<C> {
         }
     }
 
-    fn wake_after_failure(&self, since: Time) {
+    fn fail_since(&self, since: Time) -> bool {
         let has_failed = |pass: &Pass| pass.failure.is_some() && pass.sent[0].start > since;
-        if self.any(|record| record.last_passes().any(has_failed)) {
+        self.any(|record| record.last_passes().any(has_failed))
+    }
+
+    fn wake_after_failure(&self, since: Time) {
+        if self.fail_since(since) {
             for (_, resting) in self.0.iter().filter(|(_, client)| read(client, Record::rests)) {
                 update(resting, |record| record.pace = Pace::Usual);
             }

@@ -40,6 +40,8 @@ pub struct Exchange {
     pub is_decoded: bool,
     /// Whether it is a request of HTTP/1.1.
     pub is_http: bool,
+    /// Whether tumult has kept it from arriving, because the pass of its flow must end.
+    pub is_stopped: bool,
     /// Number of its bytes.
     pub len: usize,
     /// These bytes, if a race or a flow can copy the request.

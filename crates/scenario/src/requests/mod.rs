@@ -68,6 +68,8 @@ pub struct Listing {
     pub remains: Option<crate::sim::DataAfterStart>,
     /// The facts for a race search.
     pub races: crate::races::Record,
+    /// The course of its deploys and failovers.
+    pub operations: crate::operator::Record,
     /// The facts for `search = "auto"`.
     pub observations: crate::audit::Observations,
 }

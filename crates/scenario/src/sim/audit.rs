@@ -27,6 +27,8 @@ pub trait Clients {
     fn follow(&self, schedule: &Schedule);
     /// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
     fn wake_after_failure(&self, since: Time);
+    /// Returns whether one of the last passes of a flow has begun after a time, and has failed.
+    fn fail_since(&self, since: Time) -> bool;
     /// Returns whether all flows have worked since a time, with at most a latency.
     fn work_since(&self, since: Time, latency: Duration) -> bool;
 }
@@ -63,6 +65,7 @@ impl Sim {
         let is_due = self.audit.flows.is_empty() && !self.has_failed();
         let Some(audit) = self.config.search.audit.filter(|_| is_due) else { return };
         let idle_since = *self.audit.idle_since.insert(self.now());
+        while self.is_operating() && self.advance_to(self.now() + Duration::from_secs(1)) {}
         let end = |it: &Outcome| it.healed_at.or(Some(it.injected_at? + it.fault.lasts.unwrap_or_default()));
         loop {
             let faults = self.fault_outcomes();
@@ -208,12 +211,16 @@ impl Sim {
         let mut budgets = self.profiles().map(|profile| self.complete(profile).budget).chain(self.complete_budget());
         let is_over_budget = budgets.any(|budget| self.excess_over(&budget).is_some());
         let down = self.processes().into_iter().filter_map(|it| Some((it.0, self.why_down(it, faults)?))).collect();
+        let tolerance = self.tolerance();
+        let machines = self.describe_machines(tolerance.as_ref().and_then(|tolerance| tolerance.grace));
         let world = self.run.world.borrow();
         let end = self.faults.period.ended_at().into_iter().chain(self.audit.idle_since).fold(world.now(), Time::min);
         Observations {
             surging: world.processes.iter().filter(|(_, it)| it.load_reads > 0).map(|(id, _)| id.0).collect(),
             dependencies: self.dependencies().into_iter().collect(),
-            tolerance: self.tolerance(),
+            tolerance,
+            machines,
+            shutdowns: self.hooks.injector.borrow().shutdowns(),
             is_over_budget,
             period: self.faults.period.begun_at..end,
             calm_since: calm_since(faults).unwrap_or_default(),
@@ -253,7 +260,8 @@ impl Sim {
         let world = self.run.world.borrow();
         let server = world.processes.get(process);
         let is_final = server.restart_policy.is_none_or(|it| it.limit.is_some() && server.has_exceeded_start_limit);
-        if server.is_client || process.index() >= self.declared_first {
+        let is_retired = self.hooks.platform.borrow().record.retired.contains(&process.0);
+        if server.is_client || process.index() >= self.declared_first || is_retired {
             None
         } else if is_final && !server.is_alive() {
             Some(format!("{} has ended, and has no `restart` that brings it back", server.name))

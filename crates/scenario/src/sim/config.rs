@@ -108,6 +108,8 @@ pub struct SearchOptions {
     pub audit: Option<crate::audit::Audit>,
     /// The name of the only client that sends its flow. The others stop after their setup.
     pub only_flow: Option<String>,
+    /// Whether each process that has a new release begins with it.
+    pub starts_new_release: bool,
     /// Set if the run is a reference, whose clients follow this schedule.
     pub schedule: Option<Box<tumult_oracle::Schedule>>,
     /// Set if the workload has effects that come late or expire.

@@ -67,6 +67,7 @@ impl Sim {
         if !self.start_processes() {
             return;
         }
+        self.prepare_operations();
         self.watch_children_for_crashes();
         self.run.executables.borrow_mut().test.may_fail = self.disturbs_clients() && !self.config.search.must_pass;
         self.draw_overlap();

@@ -50,12 +50,14 @@ impl Sim {
     }
 
     /// Returns whether a search lists the end of a server: no fault has stopped it, damaged its data or taken its resources.
+    /// The ends that a deploy asks for are no deaths.
     fn is_needless(&self, death: &Death, faults: &[Outcome]) -> bool {
         let name = self.name(death.process);
         let can_end_it = |outcome: &Outcome| {
             outcome.injected_at.is_some_and(|at| at <= death.at)
                 && outcome.fault.what.processes().contains(&&name)
                 && !matches!(outcome.fault.what.kind().category(), Category::Network | Category::State)
+                && outcome.fault.what.kind() != FaultKind::Deploy
         };
         self.config.search.audit.is_some() && !death.is_of_child && !faults.iter().any(can_end_it)
     }

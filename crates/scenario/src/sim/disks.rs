@@ -95,7 +95,7 @@ pub fn write_file(world: &mut World, process: Process, path: &str, bytes: &[u8])
 }
 
 #[track_caller]
-fn copy_all(world: &mut World, process: Process, files: &[InitialFile]) {
+pub(super) fn copy_all(world: &mut World, process: Process, files: &[InitialFile]) {
     for (path, source) in files {
         match source {
             FileSource::Directory => copy_to_disk(world, process, path, None),

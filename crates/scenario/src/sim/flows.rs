@@ -125,7 +125,9 @@ impl Sim {
             let Some(hooks) = hooks.upgrade() else { return };
             let mut injector = hooks.injector.borrow_mut();
             let log = injector.read_requests(&mut current().world.borrow_mut());
-            for connection in listener.listen(&log.exchanges) {
+            for index in listener.listen(&log.exchanges) {
+                let connection = log.exchanges[index].connection;
+                log.exchanges[index].is_stopped = true;
                 with(|world| world.net.streams(&mut world.core, |tcp, core| tcp.disconnect(core, connection)));
             }
         });
@@ -149,7 +151,9 @@ impl Sim {
         }
         self.arm_triggers(&triggers);
         self.run.world.borrow_mut().disks.begin_crash_points();
-        while self.now() < self.end_of_faults_of_flows().max(begin + DURING) && !self.can_end_early() {
+        while (self.now() < self.end_of_faults_of_flows().max(begin + DURING) || self.is_operating())
+            && !self.can_end_early()
+        {
             if !self.advance_to(self.now() + STEP) {
                 return;
             }

@@ -7,8 +7,9 @@ use super::startup::Supervisor;
 use super::startup::early_crashes::EarlyCrashes;
 use crate::fault::Injector;
 use crate::invariant::{Check, Checks, Deadline, InvariantInfo, Observed, Verdict, When};
+use crate::operator::{Operator, Platform};
 use crate::races::Stage;
-use tumult_base::Time;
+use tumult_base::{ProcessId, Time};
 use tumult_kernel::trace::NO_EVENT;
 use tumult_runtime::runtime::incidents::Death;
 use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
@@ -19,6 +20,7 @@ pub struct RunHooks {
     pub(crate) injector: RefCell<Injector>,
     pub(super) supervisor: RefCell<Supervisor>,
     pub(super) early_crashes: RefCell<EarlyCrashes>,
+    pub(crate) platform: RefCell<Platform>,
     /// Set in a run that stages races.
     pub(crate) stage: OnceCell<Rc<Stage>>,
     /// A reference to itself, for the handlers that it registers.
@@ -36,6 +38,7 @@ impl RunHooks {
             injector: RefCell::default(),
             supervisor: RefCell::default(),
             early_crashes: RefCell::default(),
+            platform: RefCell::default(),
             stage: OnceCell::new(),
             this: this.clone(),
             cues: RefCell::default(),
@@ -49,6 +52,21 @@ impl RunHooks {
         let mut cues = self.cues.borrow_mut();
         cues.push(Rc::new(f));
         cues.len() as u32 - 1
+    }
+
+    /// Notes that an operator asks the current incarnation of a process to exit, so that its end is no crash.
+    pub(crate) fn expect_end(&self, process: ProcessId) {
+        self.supervisor.borrow_mut().expect_end(current(), process);
+    }
+
+    /// Requires that a process which an operator has just started becomes ready.
+    pub(crate) fn supervise(&self, process: ProcessId) {
+        self.supervisor.borrow_mut().watch_release(current(), &self.this, process);
+    }
+
+    /// Returns whether such a process is not ready yet.
+    pub(crate) fn is_supervising(&self) -> bool {
+        self.supervisor.borrow().has_fault()
     }
 
     /// Adds the check of an invariant.
@@ -161,7 +179,10 @@ impl ExecutorHooks for RunHooks {
         if Injector::owns(cue) {
             let mut injector = self.injector.borrow_mut();
             injector.cue(&mut current().world.borrow_mut(), cue);
-            injector.inject_in_program(current(), self.stage.get().map(Rc::as_ref));
+            let stage = self.stage.get().map(Rc::as_ref);
+            if let Some((fault, operation)) = injector.inject_in_program(current(), stage, &self.platform.borrow()) {
+                Operator::start(&self.this, fault, operation);
+            }
             if let Some(hit) = injector.take_hit() {
                 self.supervisor.borrow_mut().notice(current(), &self.this, hit);
             }

@@ -108,6 +108,9 @@ pub trait SimInternals {
     /// Lets searches compare the data that `read` finds on the disk of a machine.
     fn data_on_disk(&mut self, machine: Process, read: DiskReader);
 
+    /// Lets a failover promote the standby of a primary.
+    fn declare_standby(&mut self, primary: Process, standby: crate::operator::Standby);
+
     /// Returns the violations that the run has collected.
     fn violations(&self) -> Vec<Violation>;
 
@@ -269,6 +272,10 @@ impl SimInternals for Sim {
 
     fn data_on_disk(&mut self, machine: Process, read: DiskReader) {
         self.readers_mut().of_disks.insert(machine.0, read);
+    }
+
+    fn declare_standby(&mut self, primary: Process, standby: crate::operator::Standby) {
+        self.hooks.platform.borrow_mut().standbys.insert(primary, standby);
     }
 
     fn violations(&self) -> Vec<Violation> {

@@ -39,6 +39,7 @@ mod open_ends;
 mod operations;
 mod outputs;
 mod plain_test;
+mod platform;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
@@ -302,6 +303,7 @@ impl Sim {
         if function.is_hosted() {
             self.apply_slow_threads(id);
             self.has_programs = true;
+            self.hooks.platform.borrow_mut().programs.insert(id);
         }
         self.draw_overlap();
         let factory = self.factory(id, function, error_of);

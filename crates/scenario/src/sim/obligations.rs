@@ -240,8 +240,11 @@ impl Sim {
         for name in self.upgradable() {
             let installs =
                 |it: &Outcome| it.is_met() && matches!(&it.fault.what, What::Upgrade(process, ..) if *process == name);
-            ledger.record(Obligation::Upgrade, &name, faults.iter().any(installs), &|| {
-                format!("the new release of {name} ran in no seed: add the fault `upgrade {name}`")
+            let is_deployed = self.hooks.platform.borrow().record.starts.contains_key(&self.process_named(&name).0);
+            ledger.record(Obligation::Upgrade, &name, is_deployed || faults.iter().any(installs), &|| {
+                format!(
+                    "the new release of {name} ran in no seed: add the fault `upgrade {name}`, or search with `auto`"
+                )
             });
         }
     }

@@ -135,6 +135,7 @@ impl Sim {
             inspected: self.faults.inspected.clone(),
             races: self.take_race_record(),
             remains: self.startup.remains.clone(),
+            operations: self.hooks.platform.borrow().record.clone(),
             ..Listing::default()
         }
     }

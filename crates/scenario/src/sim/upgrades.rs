@@ -1,7 +1,9 @@
 //! Methods of [`Sim`] for upgrades: the new releases of processes, and rolling upgrades.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
+use super::disks::copy_all;
 use super::{Process, Sim};
 use crate::fault::RollingUpgrade;
 use crate::process::{InitialFile, ProcessFunction, error_of_any};
@@ -12,8 +14,8 @@ impl Sim {
     /// Declares the function that `process` runs after an [upgrade](crate::fault::Fault::upgrade), such as the executable
     /// of the next version. The process keeps its name, its address and its disk.
     ///
-    /// The files of `function` are put on the disk now. Its readiness conditions have no effect, as they apply to the
-    /// first start of a process.
+    /// The search `auto` then [deploys](crate::fault::Fault::deploy) it. Its files are put on the disk now; one that the old
+    /// release has too is replaced whenever the release changes. The readiness conditions of the old release apply to both.
     ///
     /// ```
     /// use std::time::Duration;
@@ -27,8 +29,7 @@ impl Sim {
     /// ```
     ///
     /// # Panics
-    /// Panics if the process has a new release already, if `function` has a preparation, or if one of its files would
-    /// replace another file of the old release.
+    /// Panics if the process has a new release already, or if `function` has a preparation.
     #[track_caller]
     pub fn new_release<T: 'static>(&mut self, process: Process, function: impl ProcessFunction<T>) {
         if function.is_hosted() {
@@ -42,35 +43,41 @@ impl Sim {
         );
         #[cfg(feature = "images")]
         self.assert_same_image(process, function.as_command());
-        self.add_files_of_release(process, function.files());
+        let replaced = self.add_files_of_release(process, function.files());
         let factory = self.factory(process, function, error_of_any);
-        self.add_release(process, factory);
+        self.add_release(process, factory, replaced);
     }
 
+    /// Copies the files that only the new release has. Returns those that differ, as the old and as the new release have them.
     #[track_caller]
-    fn add_files_of_release(&mut self, process: Process, files: &[InitialFile]) {
+    fn add_files_of_release(&mut self, process: Process, files: &[InitialFile]) -> [Vec<InitialFile>; 2] {
+        let [mut old_files, mut new_files] = [vec![], vec![]];
         for file in files {
             match self.initial_files.iter().rfind(|(of, (path, _))| *of == process && *path == file.0) {
                 None => self.copy_files(process, std::slice::from_ref(file)),
-                Some((_, old)) => assert!(
-                    old == file,
-                    "failed to declare a new release of `{}`: the old release has another `{}`; choose another path",
-                    self.name(process),
-                    file.0
-                ),
+                Some((_, old)) if old == file => {}
+                Some((_, old)) => {
+                    old_files.push(old.clone());
+                    new_files.push(file.clone());
+                }
             }
         }
+        [old_files, new_files]
     }
 
     #[track_caller]
-    fn add_release(&self, process: Process, new: Factory) {
-        let former = self.run.world.borrow_mut().processes.get_mut(process).release.replace(Release::Old);
+    fn add_release(&self, process: Process, new: Factory, files: [Vec<InitialFile>; 2]) {
+        let first = if self.config.search.starts_new_release { Release::New } else { Release::Old };
+        let former = self.run.world.borrow_mut().processes.get_mut(process).release.replace(first);
         assert!(former.is_none(), "failed to declare a new release of `{}`: it has one already", self.name(process));
         let factory = &mut self.run.factories.borrow_mut()[process.index()];
-        let old = factory.take().expect("a declared process has a function");
-        *factory = Some(Rc::new(move || match runtime::with(|world| world.processes.get(process).release) {
-            Some(Release::New) => new(),
-            _ => old(),
+        let (old, on_disk) = (factory.take().expect("a declared process has a function"), Cell::new(Release::Old));
+        *factory = Some(Rc::new(move || {
+            let release = runtime::with(|world| world.processes.get(process).release).unwrap_or(Release::Old);
+            if on_disk.replace(release) != release {
+                runtime::with(|world| copy_all(world, process, &files[release as usize]));
+            }
+            if release == Release::New { new() } else { old() }
         }));
     }
 

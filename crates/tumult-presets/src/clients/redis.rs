@@ -38,6 +38,13 @@ impl RedisClient {
         Stream::connect(address, timeout).map(Self)
     }
 
+    /// Connects with a `password`, which can follow a user, and is written as in a configuration file.
+    pub(crate) fn log_in(address: &str, password: Option<&str>, timeout: Duration) -> Result<Self, Error> {
+        let mut client = Self::connect(address, timeout)?;
+        password.iter().try_for_each(|password| client.call_inline(&format!("AUTH {password}")).map(drop))?;
+        Ok(client)
+    }
+
     /// Sends a command such as `["SET", "key", "1"]`, and returns its reply: a string, a number, an array or `null`.
     ///
     /// # Errors

@@ -63,11 +63,10 @@ pub(crate) fn mariadb(address: &str, scope: Scope, [user, password]: [&str; 2]) 
 /// The name, the type and the rows of a key, its database, and 1 if it expires.
 type Key = (String, String, Vec<Vec<String>>, u32, u8);
 
-/// Reads all keys. The `password`, which can follow a user, is written as in a configuration file.
+/// Reads all keys.
 pub(crate) fn redis(address: &str, scope: Scope, password: Option<&str>) -> Result<Data, Error> {
-    let (mut data, mut client) = (Data::default(), RedisClient::connect(address, TIMEOUT)?);
+    let (mut data, mut client) = (Data::default(), RedisClient::log_in(address, password, TIMEOUT)?);
     data.may_be_cache = true;
-    password.iter().try_for_each(|password| client.call_inline(&format!("AUTH {password}")).map(drop))?;
     let reply = client.call(["EVAL", include_str!("redis.lua"), "0"])?;
     let keys: Vec<Key> = serde_json::from_value(reply).map_err(|error| Error::Unexpected(error.to_string()))?;
     let text_of = |escaped: &String| Row::text_of(&percent_decode_str(escaped).collect::<Vec<u8>>());

@@ -8,7 +8,7 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use tumult_scenario::process::{Command, command};
-use tumult_scenario::sim::Sim;
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
 use self::login::{Login, quoted};
 use self::migrations::Migration;
@@ -89,8 +89,8 @@ impl Postgres {
         }
     }
 
-    /// Adds a standby, which is called `NAME-standby` and serves read-only queries. It becomes a primary when a client
-    /// sends it `SELECT pg_promote()`.
+    /// Adds a standby, which is called `NAME-standby` and serves read-only queries. It becomes a primary in a
+    /// [failover](tumult_scenario::fault::Fault::failover), or when a client sends it `SELECT pg_promote()`.
     pub fn standby(self, replication: Replication) -> Self {
         Self { standby: Some(replication), ..self }
     }
@@ -220,10 +220,11 @@ impl Postgres {
         let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
         let Login { user, password, database } = self.login.clone();
         let user = if password.is_some() { "tumult_check".into() } else { user };
+        let superuser = user.clone();
         crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), move |at, scope| {
             crate::dump::postgres(at, scope, [&user, "", &database])
         });
-        if self.standby.is_some() {
+        if let Some(replication) = self.standby {
             // The files of a server that was shut down are a valid base backup.
             let standby = server
                 .file_with("/data/standby.signal", "")
@@ -231,6 +232,9 @@ impl Postgres {
                 .ready_on_output("ready to accept read")
                 .ready_on_output("started streaming WAL from primary");
             nodes.push(Node::declare(sim, &format!("{}-standby", self.name), ENDPOINT, standby));
+            let standby =
+                crate::failover::postgres([&nodes[0], &nodes[1]], &superuser, replication == Replication::Synchronous);
+            sim.declare_standby(nodes[0].process(), standby);
         }
         Servers::new(nodes)
     }

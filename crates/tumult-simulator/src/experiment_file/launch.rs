@@ -20,7 +20,7 @@ use super::definition::{Definition, Search};
 use super::failure_mode::{self, FailureMode, apply_guards};
 use super::secrets::{Secrets, hide_in_invalid};
 use super::syntax::Syntax;
-use super::{declare, load, missing, name, names, obligations, read_in, unphased};
+use super::{declare, deploy, load, missing, name, names, obligations, read_in, unphased};
 use crate::plain_test;
 
 /// The first part of the names of their pins.
@@ -56,7 +56,13 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
     };
     let experiment = |x: &mut Experiment<'_>, keys| conclude(caught(|| declare::run(x, keys, file)), x);
     let result = if let Some(mode) = &definition.failure_mode {
-        let guarded: &Definition = Box::leak(Box::new(load(path, apply_guards)?.2));
+        let guarded: &Definition = Box::leak(Box::new(
+            load(path, |definition| {
+                apply_focus(definition);
+                apply_guards(definition);
+            })?
+            .2,
+        ));
         let Some(kind) = chosen_test(test) else { return run_each_test(mode) };
         caught(|| {
             mode.run(&definition.title, *declaration, kind, &|x| {
@@ -101,6 +107,7 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
 /// Applies `--search`, or the search that has made the token of a replay. Except for `auto`, it also replaces the seeds and the
 /// random faults of a file. The library applies the other strategies.
 pub(super) fn apply_search(definition: &mut Definition) {
+    apply_focus(definition);
     let asked = std::env::var("TUMULT_SEARCH").ok().and_then(|kind| serde_json::from_value(kind.trim().into()).ok());
     let asked = replay().filter(|token| token.is_of_auto).map(|_| Search::Auto).or(asked);
     let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
@@ -110,6 +117,17 @@ pub(super) fn apply_search(definition: &mut Definition) {
     if search != Search::Auto {
         definition.seeds = None;
         definition.spare.0.extend(definition.random_faults.take().into_iter().flat_map(|random| random.spare.0));
+    }
+}
+
+/// Lets a search that is only about the deploy be `auto`, and begin with the revision of the file.
+fn apply_focus(definition: &mut Definition) {
+    let focus = std::env::var("TUMULT_FOCUS").ok().filter(|focus| !focus.trim().is_empty());
+    let is_focused = focus.map_or(definition.focus.0 == [deploy::FOCUS], |focus| focus.trim() == deploy::FOCUS);
+    let is_deploy = replay().map_or(is_focused, |token| token.has_deploy || definition.focus.0 == [deploy::FOCUS]);
+    definition.deploy.is_tested = is_deploy && definition.deploy.from.is_some();
+    if is_deploy && definition.machine_names().all(|name| name != deploy::FOCUS) {
+        definition.search.get_or_insert(Search::Auto);
     }
 }
 

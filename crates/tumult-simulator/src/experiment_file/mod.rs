@@ -6,6 +6,7 @@
 //! | `definition`, `values`, `placeholders` | the keys of a file and their types, from which the published schema is derived |
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
 //! | `compose`, `images`, `databases` | turn services into machines; complete machines from their images, and recognise their servers |
+//! | `deploy` | builds a git revision as the old release |
 //! | `launch`, `failure_mode` | start the search, or those of `repro` and `prevent` |
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
 //! | `test_servers`, `server_url` | give the same machines to `test` and `exec` |
@@ -29,6 +30,7 @@ mod consistency;
 mod databases;
 mod declare;
 mod definition;
+mod deploy;
 mod failure_mode;
 mod flow;
 mod http;
@@ -103,7 +105,7 @@ pub(crate) fn check_all<'a>(paths: impl Iterator<Item = &'a Path>) -> Result<(),
 }
 
 /// Returns the path of a file as text, its folder, and its definition after a `change`.
-fn load(path: &Path, change: impl FnOnce(&mut Definition)) -> Result<(&str, PathBuf, Definition), String> {
+fn load(path: &Path, change: impl Fn(&mut Definition)) -> Result<(&str, PathBuf, Definition), String> {
     let shown = path.to_str().ok_or_else(|| format!("the path `{}` is not UTF-8; rename the file", path.display()))?;
     let unreadable = |error| format!("failed to read `{shown}`: {error}; pass the path of an experiment file");
     let bytes = input::read(path, Limit::EXPERIMENT).map_err(|error| match error.kind() {
@@ -112,14 +114,22 @@ fn load(path: &Path, change: impl FnOnce(&mut Definition)) -> Result<(&str, Path
     })?;
     let absolute = std::path::absolute(path).map_err(unreadable)?;
     let folder = absolute.parent().unwrap_or(&absolute);
-    let definition = parse(shown, &bytes, |definition| {
-        compose::add_services(definition, folder)?;
-        change(definition);
-        images::complete(definition, folder)?;
-        check::check(definition)?;
-        check::search(definition)?;
-        real_files::resolve(definition, folder)
-    })?;
+    let read = |resolve: &mut dyn FnMut(&mut Definition) -> Result<(), Problem>| {
+        parse(shown, &bytes, |definition| {
+            compose::add_services(definition, folder)?;
+            change(definition);
+            images::complete(definition, folder)?;
+            check::check(definition)?;
+            check::search(definition)?;
+            resolve(definition)
+        })
+    };
+    let mut definition = read(&mut |definition| real_files::resolve(definition, folder, folder))?;
+    if definition.deploy.is_tested {
+        let mut current = Some(definition);
+        definition =
+            read(&mut |definition| deploy::resolve(definition, current.take().expect("it is read once"), folder))?;
+    }
     Ok((shown, folder.to_owned(), definition))
 }
 

@@ -19,6 +19,13 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
         record_disk_model(ledger, definition, sim.plan());
         record_long_outage(ledger, definition, sim);
         record_runners(ledger, definition, sim);
+        if let Some(revision) = definition.deploy.from.as_ref().filter(|_| !definition.deploy.is_tested) {
+            ledger.meet(
+                Obligation::Omissions,
+                &format!("the deploy from `{revision}`, which needs `--focus deploy`"),
+                1,
+            );
+        }
         for text in orphans {
             ledger.miss(Obligation::Pin, text, &|| text.clone());
         }

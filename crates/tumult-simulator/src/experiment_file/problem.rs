@@ -26,6 +26,10 @@ impl Problem {
         Self { place: Place::Line(line), reason: reason.into() }
     }
 
+    pub(super) fn with_advice(self, advice: &str) -> Self {
+        Self { reason: format!("{}; {advice}", self.reason), ..self }
+    }
+
     pub(super) fn at(key: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { place: Place::Key(key.into()), reason: reason.into() }
     }

@@ -52,9 +52,26 @@ impl Default for RandomFaults {
 
 /// Returns the kinds that a file can draw. The others need a setting that only a planned fault has.
 fn drawable() -> impl Iterator<Item = FaultKind> {
-    use FaultKind::{Disconnect, LoseMessage, PowerCycle, Race, Reject, Rollback, Surge, Upgrade, Withhold};
+    use FaultKind::{
+        Deploy, Disconnect, Failover, KeepBusy, LoseMessage, PowerCycle, Race, Reject, Rollback, Surge, Upgrade,
+        Withhold,
+    };
     let is_usable = |kind: &FaultKind| {
-        ![Upgrade, Rollback, LoseMessage, PowerCycle, Disconnect, Reject, Withhold, Race, Surge].contains(kind)
+        ![
+            Upgrade,
+            Rollback,
+            LoseMessage,
+            PowerCycle,
+            Disconnect,
+            Reject,
+            Withhold,
+            Race,
+            Surge,
+            Deploy,
+            Failover,
+            KeepBusy,
+        ]
+        .contains(kind)
     };
     FaultKind::ALL.into_iter().filter(move |kind| is_usable(kind) && why_unusable(*kind).is_none())
 }
@@ -73,7 +90,9 @@ impl RandomFaults {
         let is_rare_enough = definition.time_for_faults() <= self.every.0.saturating_mul(10_000);
         require(is_rare_enough, key("every"), "a run would have more than 10000 faults; choose a longer interval")?;
         if let Some(grace) = self.grace {
-            let has_shutdowns = self.kinds.0.contains(&FaultKind::Shutdown.to_string());
+            let has_shutdowns = [FaultKind::Shutdown, FaultKind::ShutdownAll]
+                .iter()
+                .any(|kind| self.kinds.0.contains(&kind.to_string()));
             require(has_shutdowns, key("grace"), "the random faults include no shutdown; add `shutdown` to `kinds`")?;
             let reason = "a shutdown this long cannot finish in time; make `phases.during` or the workload several times as long";
             require(grace.0 < definition.time_for_faults(), key("grace"), reason)?;

@@ -15,8 +15,15 @@ use super::values::Words;
 use crate::programs::code::Code;
 use crate::programs::{self, Needs};
 
-/// Replaces the names of programs and real files by absolute paths. Relative paths begin in `folder`.
-pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+/// Replaces the names of programs and real files by absolute paths. Relative ones begin in `folder`, or for the servers
+/// and the machines in that of their `release`.
+pub(super) fn resolve(definition: &mut Definition, release: &Path, folder: &Path) -> Result<(), Problem> {
+    of_servers(definition, release)?;
+    of_machines(definition, release)?;
+    of_clients(definition, folder)
+}
+
+fn of_servers(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
     for (key, server) in keyed("servers", &mut definition.servers) {
         server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
         if let Some(path) = &mut server.migrations {
@@ -27,20 +34,10 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         server.migrate.iter_mut().try_for_each(|words| migration(&format!("{key}.migrate"), words, folder))?;
         server.project = folder.into();
     }
-    for (key, it) in keyed("consistency", &mut definition.consistency) {
-        for (operation, line) in it.commands.iter_mut().flatten() {
-            let len = line.find(' ').unwrap_or(line.len());
-            let mut name = line[..len].to_owned();
-            match program(&format!("{key}.commands.{operation}"), &mut name, folder) {
-                Ok(()) => {
-                    line.replace_range(..len, &tumult_runner::text::shell_words([&*name]));
-                    it.executables.push(name);
-                }
-                Err(_) if belongs_to_shell(&name) => {}
-                Err(problem) => return Err(problem),
-            }
-        }
-    }
+    Ok(())
+}
+
+fn of_machines(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
     for machine in &mut definition.machines {
         let key = &machine.key;
         let copies = Copies::new(machine.directory.as_deref(), machine.files.keys());
@@ -66,6 +63,24 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
         files(key, &mut machine.files, folder)?;
         for (key, real) in keyed(&format!("{key}.read_only"), &mut machine.read_only) {
             file(&key, real, folder)?;
+        }
+    }
+    Ok(())
+}
+
+fn of_clients(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+    for (key, it) in keyed("consistency", &mut definition.consistency) {
+        for (operation, line) in it.commands.iter_mut().flatten() {
+            let len = line.find(' ').unwrap_or(line.len());
+            let mut name = line[..len].to_owned();
+            match program(&format!("{key}.commands.{operation}"), &mut name, folder) {
+                Ok(()) => {
+                    line.replace_range(..len, &tumult_runner::text::shell_words([&*name]));
+                    it.executables.push(name);
+                }
+                Err(_) if belongs_to_shell(&name) => {}
+                Err(problem) => return Err(problem),
+            }
         }
     }
     if let Some(test) = &mut definition.test {

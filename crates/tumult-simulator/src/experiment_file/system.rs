@@ -3,6 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use tumult_base::judge::Obligation;
+use tumult_kernel::process::Release;
 use tumult_scenario::process::ContainerInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::Servers;
@@ -11,6 +12,7 @@ use tumult_sim::{Cause, Fault, Process, Sim, SimConfig, Time};
 
 use super::check::parse_fault;
 use super::definition::{Definition, Machine};
+use super::deploy::Strategy;
 use super::placeholders::Placeholders;
 use super::settings::Realism;
 use super::values::Words;
@@ -24,6 +26,9 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
     });
     sim.crash_first_start(definition.crash_first_start.unwrap_or(true));
     sim.test_properties().has_no_checks = !definition.has_checks();
+    if definition.deploy.strategy == Strategy::Recreate {
+        sim.recreate_on_deploy();
+    }
     surprises::allow(sim, definition);
     sim.inner().executables.borrow_mut().file_use.inputs.push(file.into());
     sim.inner().executables.borrow_mut().setup.tests_only_executables = true;
@@ -49,7 +54,10 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         for name in &machine.name.0 {
             let server = server(machine, name);
             let process = sim.process(name, server.clone());
-            machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
+            machine
+                .upgrade
+                .iter()
+                .for_each(|words| sim.new_release(process, command(machine, name, words, Release::New)));
             sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
             machine
                 .clock_read
@@ -74,7 +82,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
                     machine.ready.as_ref().and_then(|ready| Some(ready.unhealthy_after?.0)),
                 );
             }
-            if machine.upgrade.as_ref() == Some(&machine.command) {
+            if machine.upgrade.as_ref() == Some(&machine.command) && machine.new_files.is_none() {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
                 sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
             }
@@ -113,6 +121,10 @@ pub(super) fn publish(sim: &Sim, port: u16, server: (Process, u16)) {
 
 fn handle_exits(sim: &mut Sim, process: Process, machine: &Machine) {
     sim.inner().world.borrow_mut().processes.get_mut(process).restart_policy = restart::policy(machine);
+    if let Some(signal) = &machine.stop_signal {
+        sim.inner().world.borrow_mut().processes.get_mut(process).stop_signal = signal.0.0;
+    }
+    machine.stop_grace_period.iter().for_each(|grace| sim.stop_grace_period(process, grace.0));
     if machine.one_off {
         sim.ready_on_finish(process);
     }
@@ -125,26 +137,28 @@ pub(super) fn planned_faults(sim: &Sim, definition: &Definition) -> Vec<Fault> {
 
 /// Returns the command of the machine `name`, with its preparation and its conditions of readiness.
 fn server(machine: &Machine, name: &str) -> Command {
-    let steps = machine.prepare.iter().map(|step| command(machine, name, step));
-    let server = steps.fold(command(machine, name, &machine.command), Command::prepare);
+    let steps = machine.prepare.iter().map(|step| command(machine, name, step, Release::Old));
+    let server = steps.fold(command(machine, name, &machine.command, Release::Old), Command::prepare);
     let Some(ready) = &machine.ready else { return server };
     let server = ready.port.into_iter().fold(server, Command::ready_on_port);
     let server = ready.output.iter().fold(server, Command::ready_on_output);
     // A probe gets the image of its machine by itself.
-    let probe = ready.command.iter().map(|words| with_settings(program(machine, name, words), machine, name));
+    let probe =
+        ready.command.iter().map(|words| with_settings(program(machine, name, words), machine, name, Release::Old));
     let server = probe.fold(server, Command::ready_on_command);
     ready.within.iter().fold(server, |server, within| server.ready_within(within.0))
 }
 
-fn command(machine: &Machine, name: &str, words: &Words) -> Command {
-    let Some(image) = &machine.image else { return with_settings(program(machine, name, words), machine, name) };
+fn command(machine: &Machine, name: &str, words: &Words, release: Release) -> Command {
+    let Some(image) = &machine.image else {
+        return with_settings(program(machine, name, words), machine, name, release);
+    };
     let command = process::image(image).args(filled(name, &words.0));
     let command = machine.entrypoint.iter().fold(command, |command, words| command.entrypoint(filled(name, &words.0)));
     let command = if machine.init == Some(true) { command.init() } else { command };
-    let service = machine.service.iter();
-    let command = service.clone().flat_map(|service| service.mounts.clone()).fold(command, Command::mount);
-    let command = service.filter_map(|service| service.stop_signal).fold(command, Command::stop_signal);
-    with_settings(command, machine, name)
+    let command = machine.service.iter().flat_map(|service| service.mounts.clone()).fold(command, Command::mount);
+    let command = machine.stop_signal.iter().fold(command, |command, signal| command.stop_signal(signal.0.0));
+    with_settings(command, machine, name, release)
 }
 
 fn program(machine: &Machine, name: &str, words: &Words) -> Command {
@@ -159,10 +173,12 @@ fn filled<'a>(name: &str, texts: impl IntoIterator<Item = &'a String>) -> Vec<St
     texts.into_iter().map(|text| values.fill(text)).collect()
 }
 
-fn with_settings(command: Command, machine: &Machine, name: &str) -> Command {
+fn with_settings(command: Command, machine: &Machine, name: &str, release: Release) -> Command {
+    let new = machine.new_files.as_ref().filter(|_| release == Release::New);
+    let (files, read_only) = new.map_or((&machine.files, &machine.read_only), |new| (&new.files, &new.read_only));
     let command = command.envs(machine.env.keys().zip(filled(name, machine.env.values())));
     let command = machine.user.iter().fold(command, Command::user);
     let command = machine.directory.iter().fold(command, Command::current_dir);
-    let command = machine.files.iter().fold(command, |command, (simulated, real)| command.file(simulated, real));
-    machine.read_only.iter().fold(command, Command::read_only)
+    let command = files.iter().fold(command, |command, (simulated, real)| command.file(simulated, real));
+    read_only.iter().fold(command, Command::read_only)
 }

@@ -81,7 +81,9 @@ impl TestServers {
         if let Some(name) = definition.machine_names().find(|name| ["test", "program"].contains(name)) {
             return Err(format!("{origin}: `{name}` is the name of the machine under test; rename the server"));
         }
-        check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
+        check::check_keys(&definition)
+            .and_then(|()| real_files::resolve(&mut definition, folder, folder))
+            .map_err(invalid)?;
         Ok(Self::of(definition, origin, variables))
     }
 

@@ -32,6 +32,18 @@ impl<'de> Deserialize<'de> for Span {
     }
 }
 
+/// The number of a signal, which is written as its name.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct StopSignal(pub(super) u32);
+
+impl FromStr for StopSignal {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        tumult_images::signal_number(text).map(Self)
+    }
+}
+
 /// A date such as `2027-03-01`, or a time such as `2027-03-01T12:00:00Z`, in nanoseconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Date(pub(super) i64);

@@ -45,7 +45,7 @@ fn repeated_write_shows_both_commits_and_gets_its_guard() {
 
 #[test]
 fn shutdown_is_reported_if_it_suffices() {
-    let steps = ["IF web shuts down during", "web gets SIGTERM", "- web write "];
+    let steps = ["IF web shuts down during", "web is asked to exit", "- web write "];
     assert_tells(&search(&notes("in-place"), &[FAIL_FAST]), &steps, &["GUARD", "power"]);
 }
 
@@ -58,7 +58,7 @@ fn loss_that_only_a_power_loss_causes_names_the_unsynced_change() {
 #[test]
 fn story_has_the_truncation_of_a_file() {
     let found = search(&notes("in-place"), &[FAIL_FAST, ("TUMULT_FOCUS", "PUT")]);
-    assert_tells(&found, &["web truncate /", "web gets SIGTERM", "- web write "], &[]);
+    assert_tells(&found, &["web truncate /", "web is asked to exit", "- web write "], &[]);
 }
 
 #[test]

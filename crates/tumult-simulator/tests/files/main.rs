@@ -18,6 +18,7 @@ mod flows;
 mod http;
 mod logins;
 mod obligations;
+mod operations;
 mod plain_tests;
 mod races;
 mod reports;

@@ -4,7 +4,6 @@
 mod replica;
 
 use std::iter::once;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tumult_sim::Fault;
 use tumult_sim::fault::{FaultKind, Profile};
@@ -39,7 +38,7 @@ async fn set_and_check() {
 const OLD: &str = env!("CARGO_BIN_EXE_replica");
 const NEW: &str = OLD;
 
-// The example of docs/testing-executables.md.
+// The example of docs/reference/operations.md.
 #[tumult_sim::test(seeds = 3)]
 fn cluster_survives_a_rolling_upgrade(sim: &mut Sim) {
     let names = ["n1", "n2", "n3"];
@@ -133,14 +132,12 @@ fn compatible_releases_pass() {
 }
 
 #[test]
-fn upgrade_starts_another_executable_and_refuses_conflicting_files() {
+fn upgrade_starts_another_executable_and_replaces_its_files_until_the_rollback() {
     let mut sim = recorded(1);
     let tool = sim.process("tool", command("cat").arg("/file").file_with("/file", "text\n"));
-    let conflict = catch_unwind(AssertUnwindSafe(|| sim.new_release(tool, command("wc").file_with("/file", ""))));
-    assert_contains(conflict.unwrap_err().downcast_ref::<String>().unwrap(), &["old release has another `/file`"]);
-    sim.new_release(tool, command("wc").args(["-c", "/file"]).file_with("/file", "text\n"));
+    sim.new_release(tool, command("wc").args(["-c", "/file"]).file_with("/file", "ab\n"));
     sim.fault(Fault::upgrade(tool).at(SECOND));
     sim.fault(Fault::rollback(tool).at(2 * SECOND));
     sim.run();
-    assert_eq!(output_of(&mut sim), ["text", "5 /file", "text"]);
+    assert_eq!(output_of(&mut sim), ["text", "3 /file", "text"]);
 }

@@ -123,6 +123,11 @@ impl Tcp {
         self.visit(core, end, |side| side.end.buffer.end())
     }
 
+    /// Returns whether an end is open, and its program has read all that its peer has written.
+    pub fn has_read_all(&mut self, core: &mut Core, end: StreamId) -> bool {
+        self.visit(core, end, |side| side.end.is_live() && side.end.read == side.peer.buffer.end()) == Some(true)
+    }
+
     /// Resets a connection at its server, without the client noticing.
     pub fn abandon(&mut self, core: &mut Core, client: StreamId) {
         self.common.tap.get_or_insert_default().withhold(client);

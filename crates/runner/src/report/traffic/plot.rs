@@ -13,7 +13,7 @@ use super::{SLACK, Traffic};
 use tumult_base::{OrderBy, Time, VecSet};
 use tumult_runtime::runtime::Cause;
 use tumult_scenario::audit::{Item, Stop};
-use tumult_scenario::fault::Outcome;
+use tumult_scenario::fault::{Outcome, What};
 use tumult_scenario::races::{Script, Side, Work};
 use tumult_scenario::sim::PlannedFaultInternals as _;
 
@@ -128,7 +128,8 @@ impl<'t> Traffic<'t> {
         let has_lead = if faults.is_empty() {
             self.run.executables.requests.is_some()
         } else {
-            disturbed.is_some() || !harmed.acts.is_empty()
+            let has_steps = !self.run.listing.operations.steps.is_empty();
+            disturbed.is_some() || !harmed.acts.is_empty() || has_steps
         };
         has_lead.then_some(Plot { faults, disturbed, harmed, pinned, item, ..Plot::default() })
     }
@@ -198,7 +199,9 @@ impl<'t> Traffic<'t> {
         {
             return call_at(acts, &listing.exchanges[index]).map(|n| &acts[n]);
         }
-        let (hit, at) = (self.machines_of(fault), fault.injected_at?);
+        // A deploy begins long before the step that does harm.
+        let at = fault.injected_at.filter(|_| !matches!(fault.fault.what, What::Deploy(..)))?;
+        let hit = self.machines_of(fault);
         let is_hit = |act: &&Act| {
             hit.iter().any(|machine| act.involves(*machine)) && act.work.is_some() && act.role != Role::Alarm
         };

@@ -133,10 +133,8 @@ impl Traffic<'_> {
 
     /// Returns whether tumult has kept a request from arriving, because the pass of its function had already failed.
     fn follows_failed_step(&self, request: &Message) -> bool {
-        let mut flows = self.run.listing.observations.flows.iter();
-        let flow = flows.find(|flow| request.link.is_lost && flow.is_function && flow.client == request.from);
-        let steps = flow.map(|flow| flow.passes.iter().flat_map(|pass| &pass.sent));
-        steps.is_some_and(|mut steps| steps.all(|step| !(step.start..=step.end).contains(&request.at)))
+        let mut stopped = self.run.listing.exchanges.iter().filter(|exchange| exchange.is_stopped);
+        request.link.is_lost && stopped.any(|exchange| (exchange.sender, exchange.sent) == (request.from, request.at))
     }
 
     /// Returns the transactions, and one for each other request.

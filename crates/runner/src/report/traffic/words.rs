@@ -24,6 +24,8 @@ const START: usize = 32;
 const CONTEXT: usize = 11;
 /// Maximum number of the frames of a stack.
 const PLACES_MAX: usize = 4;
+/// Maximum number of the steps of a deploy or a failover.
+const OPERATION_MAX: usize = 4;
 
 impl Traffic<'_> {
     pub(super) const fn describe_reference(&self) -> &'static str {
@@ -39,11 +41,23 @@ impl Traffic<'_> {
             step.places.truncate(if is_first_stack { PLACES_MAX } else { 1 });
         }
         let mut faults: Vec<(usize, Step)> = vec![];
-        for outcome in plot.faults.iter().filter(|outcome| !matches!(outcome.fault.what, What::Race(..))) {
+        let has_own_steps = |what: &What| matches!(what, What::Race(..) | What::Deploy(..) | What::Failover(..));
+        for outcome in plot.faults.iter().filter(|outcome| !has_own_steps(&outcome.fault.what)) {
             let (at, event) = (outcome.injected_at.unwrap_or_default(), self.events_of(outcome).next().unwrap_or(0));
             let is_earlier = |act: &Act| act.effect.0 < event || act.at == at && act.event() < event;
             let position = chosen.iter().rposition(|pair| pair.ours.is_some_and(is_earlier)).map_or(0, |n| n + 1);
             faults.push((position, self.fault(outcome, plot.disturbed)));
+        }
+        // The latest steps of an operation before the last act matter most, and a later one can still destroy its data.
+        let (operation, last) =
+            (&self.run.listing.operations.steps, chosen.iter().filter_map(|pair| Some(pair.ours?.at)).max());
+        let earlier = operation.partition_point(|(at, _)| Some(*at) <= last);
+        for (at, text) in
+            operation.iter().skip((earlier + 1).min(operation.len()).saturating_sub(OPERATION_MAX)).take(OPERATION_MAX)
+        {
+            let position =
+                chosen.iter().rposition(|pair| pair.ours.is_some_and(|act| act.at < *at)).map_or(0, |n| n + 1);
+            faults.push((position, of_fault(*at, text.clone(), vec![])));
         }
         faults.sort_by_key(|(position, step)| (*position, step.failing.as_ref().map(|fault| fault.at_ms)));
         for (position, step) in faults.into_iter().rev() {
@@ -117,7 +131,8 @@ impl Traffic<'_> {
             What::Reject(_) => "the request gets a retryable error".into(),
             What::Reset(process) => format!("the connections of {process} break"),
             What::Cancel(process) => format!("a future of {process} is dropped"),
-            What::Shutdown(process, _) => format!("{process} gets SIGTERM"),
+            What::Shutdown(process, _) => format!("{process} is asked to exit"),
+            What::ShutdownAll(process, _) => format!("all processes of {process} are asked to exit"),
             What::PowerCycle(process, lost) if lost.is_empty() => format!("{process} is killed"),
             What::Kill(process) => format!("{process} is killed"),
             What::PowerCycle(process, _) | What::PowerLoss(process) => format!("{process} loses power"),
@@ -131,17 +146,7 @@ impl Traffic<'_> {
         // The steps show the losses that a search has chosen. Random ones can be anywhere.
         let losses = self.events_of(outcome).filter(|_| matches!(outcome.fault.what, What::PowerLoss(_)));
         let notes = losses.filter_map(|event| self.view.recording.explanation(event)).map(str::to_owned).collect();
-        let failing = Some(Occurrence { at_ms: milliseconds(at), notes, ..Occurrence::default() });
-        Step {
-            mark: Mark::Fault,
-            label: String::new(),
-            from: String::new(),
-            to: None,
-            text,
-            places,
-            failing,
-            good: None,
-        }
+        Step { places, ..of_fault(at, text, notes) }
     }
 
     /// Returns the events at which a fault begins and ends.
@@ -153,6 +158,20 @@ impl Traffic<'_> {
                 && (r.kind, r.b) != (Kind::Fault, 0)
         })
         .map(|(n, _)| n)
+    }
+}
+
+fn of_fault(at: Time, text: String, notes: Vec<String>) -> Step {
+    let failing = Some(Occurrence { at_ms: milliseconds(at), notes, ..Occurrence::default() });
+    Step {
+        mark: Mark::Fault,
+        label: String::new(),
+        from: String::new(),
+        to: None,
+        text,
+        places: vec![],
+        failing,
+        good: None,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The five built-in checks, and the title of each of their signs.
+//! The built-in checks, and the title of each of their signs.
 //!
 //! *Must never* reword a title. The `symptom` of a failure mode can name it, and version 1 of known findings is read by it.
 
@@ -15,14 +15,16 @@ pub const WRONG_EFFECT: &str = "WRONG_EFFECT";
 pub const PARTIAL_EFFECT: &str = "PARTIAL_EFFECT";
 /// An effect occurs too often.
 pub const DUPLICATED: &str = "DUPLICATED";
+/// A shutdown drops a request, or does not end.
+pub const UNCLEAN_STOP: &str = "UNCLEAN_STOP";
 /// All of them, the gravest first.
-pub const CHECKS: [&str; 5] = [NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, DUPLICATED];
+pub const CHECKS: [&str; 6] = [NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_EFFECT, DUPLICATED, UNCLEAN_STOP];
 
 /// The checks that stand for any failure of a plain test, and for any crash in an experiment file.
 pub(in crate::search) const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, UNPLANNED.0];
 
 /// Each sign with its check and its title, which has at most one of its facts.
-const TITLES: [(Sign, &str, &str); 21] = [
+const TITLES: [(Sign, &str, &str); 23] = [
     (Sign::Down, NO_RECOVERY, "{machine} stays down"),
     (Sign::Outage, NO_RECOVERY, "`{operation}` keeps failing"),
     (Sign::SlowRecovery, NO_RECOVERY, "`{operation}` recovers slowly"),
@@ -44,6 +46,8 @@ const TITLES: [(Sign, &str, &str); 21] = [
     (Sign::DoubleSuccess, DUPLICATED, "only one of two conflicting requests may succeed"),
     (Sign::ExtraRow, DUPLICATED, "a race must not add a row"),
     (Sign::RepeatedRetry, DUPLICATED, "a retry must not repeat a write"),
+    (Sign::Dropped, UNCLEAN_STOP, "{machine} drops a request when it shuts down"),
+    (Sign::Killed, UNCLEAN_STOP, "{machine} has to be killed when it shuts down"),
 ];
 
 fn fact<'a>(defect: &'a mut Defect, name: &str) -> &'a mut Option<String> {

@@ -5,7 +5,8 @@ use super::checks::CHECKS;
 use crate::search::former_names::current_id;
 
 /// The consequence of each of the [`CHECKS`].
-const WORDS: [&str; CHECKS.len()] = ["outage", "lost write", "wrong data", "partial write", "repeated effect"];
+const WORDS: [&str; CHECKS.len()] =
+    ["outage", "lost write", "wrong data", "partial write", "repeated effect", "unclean stop"];
 
 impl Finding {
     /// Returns the position of its check among the built-in ones. Any other failure follows them.

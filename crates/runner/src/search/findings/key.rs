@@ -9,7 +9,7 @@ use crate::secrets::masked_value;
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::audit::Stop;
 use tumult_scenario::defect::Defect;
-use tumult_scenario::fault::FaultKind;
+use tumult_scenario::fault::{Rollout, What};
 
 /// The kinds of faults that rarely reveal the same bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,18 +23,33 @@ pub enum FaultClass {
     Clock,
     /// The load surges.
     Load,
+    /// The release changes.
+    Deploy,
+    /// A standby replaces its primary.
+    Failover,
+    /// A machine that handles its stop signal gets it. Without a handler, a shutdown is a failure like a kill.
+    Shutdown,
 }
 
 impl FaultClass {
-    /// Returns the class of some faults, if they all have the same one.
-    pub(in crate::search) fn of(kinds: impl Iterator<Item = FaultKind>) -> Option<Self> {
-        let mut classes = kinds.map(|kind| match kind {
-            FaultKind::Race => Self::Race,
-            FaultKind::Clock => Self::Clock,
-            FaultKind::Surge => Self::Load,
+    /// Work that does not survive a shutdown does not survive a kill either.
+    fn covers(self, other: Self) -> bool {
+        self == other || (self, other) == (Self::Shutdown, Self::Failure)
+    }
+
+    /// Returns the class of some faults, if they all have the same one. A deploy and a race decide it beside any other.
+    pub(in crate::search) fn of<'a>(faults: impl Iterator<Item = &'a What>) -> Option<Self> {
+        let classes = faults.map(|what| match what {
+            What::Race(..) => Self::Race,
+            What::Clock(..) => Self::Clock,
+            What::Surge(..) => Self::Load,
+            What::Deploy(_, rollout) if *rollout != Rollout::Unchanged => Self::Deploy,
+            What::Failover(..) => Self::Failover,
             _ => Self::Failure,
         });
-        classes.next().filter(|first| classes.all(|class| class == *first))
+        let classes: Vec<Self> = classes.collect();
+        let decisive = [Self::Deploy, Self::Race].into_iter().find(|class| classes.contains(class));
+        decisive.or_else(|| classes.first().copied().filter(|first| classes.iter().all(|class| class == first)))
     }
 }
 
@@ -69,7 +84,7 @@ impl Key {
         };
         is_same_failure
             && (other.work.is_none() || self.work == other.work)
-            && self.class.zip(other.class).is_none_or(|(ours, theirs)| ours == theirs)
+            && self.class.zip(other.class).is_none_or(|(ours, theirs)| ours.covers(theirs))
             && self.stop <= other.stop
     }
 

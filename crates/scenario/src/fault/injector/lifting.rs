@@ -66,7 +66,7 @@ impl Injector {
         }
     }
 
-    /// Returns whether a lifted fault still waits for its process to stop.
+    /// Returns whether a lifted fault still waits for its process to stop, or for its operator.
     pub(crate) fn is_lifting(&self) -> bool {
         self.faults
             .iter()
@@ -76,7 +76,9 @@ impl Injector {
 
     /// Heals an active fault as soon as possible.
     fn lift(&mut self, world: &mut World, n: usize) {
-        if self.faults[n].lifted_until.is_none() {
+        if self.faults[n].compiled.is_operation() {
+            self.faults[n].lifted_until = Some(Time::MAX);
+        } else if self.faults[n].lifted_until.is_none() {
             let until = self.time_to_stop(world, n).unwrap_or(Time::ZERO);
             self.faults[n].lifted_until = Some(until.min(world.now() + WAIT_MAX));
             self.heal_once_stopped(world, n);

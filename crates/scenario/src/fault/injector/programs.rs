@@ -2,14 +2,21 @@
 
 use super::{Injector, caused_by};
 use crate::fault::compile::Action;
+use crate::operator::{Operation, Platform};
 use crate::races::Stage;
 use tumult_base::ProcessId;
 use tumult_runtime::runtime::Run;
 
 impl Injector {
     /// Injects the fault that the last cue has made due, if any. The world must not be borrowed.
-    pub(crate) fn inject_in_program(&mut self, run: &Run, stage: Option<&Stage>) {
-        let Some((n, reached)) = self.due_in_program.take() else { return };
+    /// Returns the index and the operation of a fault that needs an operator.
+    pub(crate) fn inject_in_program(
+        &mut self,
+        run: &Run,
+        stage: Option<&Stage>,
+        platform: &Platform,
+    ) -> Option<(usize, Operation)> {
+        let (n, reached) = self.due_in_program.take()?;
         match self.faults[n].compiled.action.clone() {
             Some(Action::SignalChild { machine, name, signal }) => {
                 self.signal_child(run, (n, reached), machine, &name, signal);
@@ -28,8 +35,20 @@ impl Injector {
                 let world = &mut run.world.borrow_mut();
                 caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
             }
+            Some(Action::StopChildren(machine)) if self.outcomes[n].is_active() => {
+                let signal = run.world.borrow().processes.get(machine).stop_signal.cast_signed();
+                let programs = run.programs.borrow().clone()?;
+                for (child, _) in programs.children(machine) {
+                    programs.signal_child(machine, child, signal);
+                }
+            }
+            Some(Action::Operate(operation)) => {
+                let has_begun = self.begin_operation(&mut run.world.borrow_mut(), (n, reached), &operation, platform);
+                return has_begun.then_some((n, operation));
+            }
             _ => {}
         }
+        None
     }
 
     fn signal_child(

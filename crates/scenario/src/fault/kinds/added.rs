@@ -224,6 +224,72 @@ family! {
         /// Panics unless `factor` is between 2 and 1,000.
         pub fn surge(process: ProcessId, factor: u32);
     }
+
+    /// Asks all processes of the machine to exit, and kills them after the grace period. Healing restarts it.
+    ShutdownAll(process: P, #[serde(with = "serde_ns")] grace: Duration) {
+        /// A process and its children are asked to exit, and killed after a grace period.
+        kind: ShutdownAll = "shutdown-all" in Termination,
+        text: [PROCESS, span("the grace period, such as 5s").after("grace", "a time")],
+        flaw: |lasts| lasts.is_some_and(|lasts| lasts < *grace).then_some(process::SHORTER_THAN_GRACE),
+        weight: 0,
+        draw: |d| What::ShutdownAll(d.target(), whole_ms(d.lasts / 4)),
+        effects: |m| {
+            m.shut_down(*process, *grace);
+            m.action = Some(Action::StopChildren(*process));
+        },
+        harm: Harm::Down(process),
+        /// Behaves like [`shutdown`](Self::shutdown), but also sends the signal to all children, as systemd and Heroku do.
+        pub fn shutdown_all(process: ProcessId, grace: Duration);
+    }
+
+    /// Replaces the releases of these processes in turn, each time once the service works.
+    Deploy(processes: Vec<P>, rollout: Rollout) {
+        /// A new release is rolled out.
+        kind: Deploy = "deploy" in Termination,
+        text: [GROUP, ROLLOUT],
+        instant: "a deploy lasts until its last machine works; remove `for`",
+        flaw: |_| processes.is_empty().then_some("the deploy has no process; name at least one"),
+        weight: 0,
+        draw: |d| What::Deploy(vec![d.upgradable()], Rollout::Forward),
+        effects: |m| m.deploy(processes, *rollout)?,
+        /// Deploys the [new release](crate::sim::Sim::new_release) as a platform does. In this order, each process is asked to
+        /// exit, starts with the other release, and must become ready. The next one follows once all flows work, and the
+        /// deploy halts if they still fail after 30 s. A process that has finished is a migration, which a rollback skips.
+        ///
+        /// # Panics
+        /// Panics if `processes` is empty, or contains one twice.
+        pub fn deploy(processes: impl IntoIterator<Item = ProcessId>, rollout: Rollout) =>
+            What::Deploy(processes.into_iter().collect(), rollout);
+    }
+
+    /// Promotes the standby of this primary for good.
+    Failover(primary: P, fate: OldPrimary) {
+        /// A standby replaces its primary.
+        kind: Failover = "failover" in Termination,
+        text: [PROCESS, OLD_PRIMARY],
+        instant: "a failover is permanent; remove `for`",
+        weight: 0,
+        draw: |d| What::Failover(d.target(), OldPrimary::Refuses),
+        effects: |m| m.action = Some(Action::Operate(Operation::Failover(*primary, *fate))),
+        harm: Harm::Down(primary),
+        /// Promotes the standby or the first replica of a server preset, and gives it the name of the `primary` 10 s later.
+        /// Sentinels do that in their own way. For any other process, the fault is skipped.
+        pub fn failover(primary: ProcessId, fate: OldPrimary);
+    }
+
+    /// Sends requests of HTTP/1.1 to this port on one connection, until the server closes it.
+    KeepBusy(server: P, port: u16) {
+        /// A connection is never idle.
+        kind: KeepBusy = "keep-busy" in Network,
+        text: [PROCESS, number().after("port", "a number")],
+        instant: "it lasts until the server closes the connection; remove `for`",
+        weight: 0,
+        draw: |d| What::KeepBusy(d.target(), 80),
+        effects: |m| m.action = Some(Action::Operate(Operation::KeepBusy(*server, *port))),
+        /// Keeps one connection to an HTTP server busy, as a load balancer can, with `HEAD` requests for an unknown path. It
+        /// ends when the server closes it, or after five minutes. A graceful [`shutdown`](Self::shutdown) must close it.
+        pub fn keep_busy(server: ProcessId, port: u16);
+    }
 }
 
 /// The number of SIGKILL on Linux.

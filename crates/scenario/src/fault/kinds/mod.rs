@@ -36,13 +36,15 @@ use super::compile::{Action, EffectBuilder};
 use super::draw::{FaultDraw, Needs, whole_ms};
 use super::harm::Harm;
 use super::kind::Category;
+use super::operations::{OldPrimary, Rollout};
 use super::rival::Rival;
 use super::text::form::{
-    AT_COMMIT, BANDWIDTH, CHILD, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS,
-    RANGES, RATE, RIVAL, RULE, SIGNAL, SIZE, ZONE, number, span,
+    AT_COMMIT, BANDWIDTH, CHILD, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, OLD_PRIMARY, PROBABILITY,
+    PROCESS, RANGES, RATE, RIVAL, ROLLOUT, RULE, SIGNAL, SIZE, ZONE, number, span,
 };
 use super::text::{ParseError, Tokens, serde_ns};
 use super::what::{Between, Field};
+use crate::operator::Operation;
 use tumult_base::{
     Bandwidth, BurstLoss, Bytes, ClockChange, DiskChange, Effect, Error, Latent, LinkChange, NameChange, NameFailure,
     PartInternals as _, Probability, ProcessId, Signal, SmearId, Zone, nanos,

@@ -48,9 +48,7 @@ family! {
         /// A process is asked to exit, and killed after a grace period.
         kind: Shutdown = "shutdown" in Termination,
         text: [PROCESS, span("the grace period, such as 5s").after("grace", "a time")],
-        flaw: |lasts| lasts
-            .is_some_and(|lasts| lasts < *grace)
-            .then_some("the fault would be healed before the grace period is over; it must last at least as long"),
+        flaw: |lasts| lasts.is_some_and(|lasts| lasts < *grace).then_some(process::SHORTER_THAN_GRACE),
         draw: |d| What::Shutdown(d.target(), whole_ms(d.lasts / 4)),
         effects: |m| m.shut_down(*process, *grace),
         harm: Harm::Down(process),
@@ -99,3 +97,6 @@ family! {
         pub fn pause(process: ProcessId);
     }
 }
+
+pub(super) const SHORTER_THAN_GRACE: &str =
+    "the fault would be healed before the grace period is over; it must last at least as long";

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::lab::Log;
-use crate::fault::{Budget, Fault, FaultKind, Profile, RollingUpgrade};
+use crate::fault::{Budget, Fault, FaultKind, OldPrimary, Profile, RollingUpgrade, Rollout};
 use crate::process;
 use crate::sim::{Process, Sim};
 use tumult_base::{Key, Seed};
@@ -49,6 +49,45 @@ fn upgrade_replaces_the_function_and_keeps_the_disk() {
     assert_eq!(log, ["1 a new finds [old]", "2 a new finds [new]"]);
     let log = run(|a| vec![Fault::upgrade(a).at(SECOND).lasting(2 * SECOND)]);
     assert_eq!(log, ["1 a old exits", "3 a new finds [old]"]);
+}
+
+/// Deploys to two nodes, and returns their log after the first starts, without the times and the files.
+fn deploy(rollout: Rollout, declare: impl Fn(&mut Sim, [Process; 2])) -> Vec<String> {
+    let (mut sim, log) = (Sim::new(1), Log::default());
+    let nodes = ["a", "b"].map(|name| node(&mut sim, name, &log));
+    sim.fault(Fault::deploy(nodes, rollout).at(SECOND));
+    declare(&mut sim, nodes);
+    sim.run();
+    log.take().iter().skip(2).map(|line| line.split(' ').skip(1).take(3).collect::<Vec<_>>().join(" ")).collect()
+}
+
+#[test]
+fn deploy_replaces_one_process_after_the_other_and_rolls_back_in_reverse() {
+    let forward = ["a old exits", "a new finds", "b old exits", "b new finds"];
+    let back = ["b new exits", "b old finds", "a new exits", "a old finds"];
+    assert_eq!(deploy(Rollout::Forward, |_, _| ()), forward);
+    assert_eq!(deploy(Rollout::AndAgain, |_, _| ()), [forward, back, forward].concat());
+    let recreated = deploy(Rollout::Forward, |sim, _| sim.recreate_on_deploy());
+    assert!(recreated[..2].iter().all(|line| line.ends_with("old exits")), "{recreated:?}");
+    assert_eq!(recreated[2..], ["a new finds", "b new finds"]);
+}
+
+#[test]
+fn deploy_halts_while_one_of_its_processes_is_down() {
+    let log = deploy(Rollout::Forward, |sim, [a, _]| sim.fault(Fault::kill(a).at(2 * SECOND).lasting(60 * SECOND)));
+    assert_eq!(log, ["a old exits", "a new finds", "a new finds"]);
+}
+
+#[test]
+fn failover_of_a_process_without_a_standby_is_skipped() {
+    let log = run(|a| vec![Fault::failover(a, OldPrimary::Silent).at(SECOND)]);
+    assert!(matches!(&log[..], [why] if why.contains("with a standby")), "{log:?}");
+}
+
+#[test]
+fn shutdown_of_all_processes_also_asks_a_process_without_children() {
+    let log = run(|a| vec![Fault::shutdown_all(a, SECOND).at(SECOND).lasting(2 * SECOND)]);
+    assert_eq!(log, ["1 a old exits", "3 a old finds [old]"]);
 }
 
 #[test]

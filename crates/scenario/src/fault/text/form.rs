@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::lex::{name, quoted};
 use super::{ParseError, Tokens, duration};
-use crate::fault::{Between, FaultKind, Rival};
+use crate::fault::{Between, FaultKind, OldPrimary, Rival, Rollout};
 use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos, parse_size};
 
 /// The text of a field of type `T`.
@@ -123,6 +123,22 @@ pub(crate) const AT_COMMIT: Form<bool> = Form {
     parse: |t, _| Ok(t.accept_word("at-commit")),
     print: |is_set| if *is_set { " at-commit".into() } else { String::new() },
 };
+/// The form `and-back`, which is absent for [`Rollout::Forward`].
+pub(crate) const ROLLOUT: Form<Rollout> = Form {
+    lead: Lead::Nothing,
+    expected: "",
+    parse: |t, _| {
+        Ok(Rollout::WORDS.into_iter().find(|(_, word)| t.accept_word(word)).map_or(Rollout::Forward, |(own, _)| own))
+    },
+    print: |rollout| {
+        Rollout::WORDS.iter().find(|(own, _)| own == rollout).map_or_default(|(_, word)| format!(" {word}"))
+    },
+};
+pub(crate) const OLD_PRIMARY: Form<OldPrimary> = Form::new(
+    "the state of the old primary: `refuses`, `silent` or `read-only`",
+    |t, expected| t.word(expected, old_primary),
+    |fate| OldPrimary::WORDS[*fate as usize].1.into(),
+);
 /// The form of a field without text, because the verb determines its value.
 pub(crate) const LATENT: Form<Latent> = Form {
     lead: Lead::Nothing,
@@ -249,6 +265,11 @@ fn name_failure(word: &str) -> Result<NameFailure, String> {
     let words = NameFailure::ALL.map(NameFailure::word).join(", ");
     let failure = NameFailure::ALL.into_iter().find(|f| f.word() == word);
     failure.ok_or_else(|| format!("unknown failure: expected one of {words}"))
+}
+
+fn old_primary(word: &str) -> Result<OldPrimary, String> {
+    let found = OldPrimary::WORDS.into_iter().find(|(_, own)| *own == word);
+    found.map(|(fate, _)| fate).ok_or_else(|| "unknown state: expected `refuses`, `silent` or `read-only`".into())
 }
 
 fn signal(word: &str) -> Result<Signal, String> {

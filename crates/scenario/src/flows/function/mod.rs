@@ -21,7 +21,6 @@ use dialogue::{Dialogue, SentPass};
 use model::{Model, UsualStep};
 pub(crate) use sender::run;
 use tumult_base::ProcessId;
-use tumult_kernel::net::tcp::StreamId;
 
 /// The time between the starts of two passes.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
@@ -109,8 +108,8 @@ impl Listener {
         Self { flow, seen: Cell::new(0) }
     }
 
-    /// Reads the news in `all` exchanges. Returns the connections whose last request must not arrive.
-    pub(crate) fn listen(&self, all: &[Exchange]) -> Vec<StreamId> {
+    /// Reads the news in `all` exchanges. Returns the indexes of the requests that must not arrive.
+    pub(crate) fn listen(&self, all: &[Exchange]) -> Vec<usize> {
         let (process, has_news) = self.flow.read(|flow| {
             (flow.record.process.0, flow.dialogue.as_ref().is_some_and(|dialogue| dialogue.lacks_reply(all)))
         });
@@ -119,6 +118,6 @@ impl Listener {
         }
         let own = (self.seen.replace(all.len())..all.len()).filter(|index| all[*index].sender == process);
         let is_refused = |index: &usize| self.flow.try_update(|flow| flow.hear(*index, &all[*index])) == Some(false);
-        own.filter(is_refused).map(|index| all[index].connection).collect()
+        own.filter(is_refused).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! [`Supervisor`]: starts a process again whose start a fault has interrupted, as an orchestrator does.
 //!
-//! It serves the start-up, and the start of a new release. *Must never* change a run before such a fault.
+//! It serves the start-up, and the start of a new release. *Must never* change a run before such a fault, or a deploy.
 
 use std::rc::Weak;
 use std::time::Duration;
@@ -36,7 +36,9 @@ pub(in crate::sim) struct Supervisor {
     new_releases: Waiting,
     /// The cue for the checks of the new releases.
     cue: Option<u32>,
-    /// The incarnations whose end it has seen, by the times of their starts.
+    /// Whether a fault has interrupted the start of one.
+    has_interrupted_release: bool,
+    /// The incarnations whose end it has seen or expects, by the times of their starts.
     handled: VecSet<(Process, Time)>,
 }
 
@@ -58,7 +60,7 @@ impl Supervisor {
         self.declared = all.iter().map(|(process, conditions)| (*process, conditions.declared.clone())).collect();
     }
 
-    pub(super) const fn has_fault(&self) -> bool {
+    pub(in crate::sim) const fn has_fault(&self) -> bool {
         self.has_fault
     }
 
@@ -77,19 +79,33 @@ impl Supervisor {
             for (process, required) in started {
                 self.add(run, process, required);
             }
-        } else if let Some(required) = self.unmet_by_new_release(run, hit) {
-            if self.new_releases.is_empty() {
-                self.plan_check(run, hooks);
-            }
-            let mut conditions = Conditions::of(&required);
-            conditions.watch_output(run, sender);
-            conditions.start_waiting(run, sender);
-            self.new_releases.insert(sender, conditions);
-            self.add(run, sender, required);
-        } else {
-            return;
+            self.has_fault = true;
+        } else if self.is_starting_new_release(run, hit) {
+            self.has_interrupted_release = true;
+            self.watch_release(run, hooks, sender);
         }
-        self.has_fault = true;
+    }
+
+    /// Begins its work for a process that starts after the startup. Another release may print other lines.
+    pub(in crate::sim) fn watch_release(&mut self, run: &Run, hooks: &Weak<RunHooks>, process: Process) {
+        let required = Readiness { texts: vec![], ..self.declared.get(&process).cloned().unwrap_or_default() };
+        if self.new_releases.is_empty() {
+            self.plan_check(run, hooks);
+        }
+        if !self.new_releases.contains_key(&process) {
+            let mut conditions = Conditions::of(&required);
+            conditions.watch_output(run, process);
+            // A fault may have killed it already.
+            if run.world.borrow().processes.get(process).is_alive() {
+                conditions.start_waiting(run, process);
+            }
+            self.new_releases.insert(process, conditions);
+        }
+        self.take_over(run, process, required);
+    }
+
+    pub(in crate::sim) fn expect_end(&mut self, run: &Run, process: Process) {
+        self.handled.insert((process, incarnation(run, process).0));
     }
 
     /// Begins its work for a process that has just lost power during the start-up.
@@ -98,18 +114,10 @@ impl Supervisor {
         self.has_fault = true;
     }
 
-    /// Returns the conditions of a new release that is still starting. It may print other lines than the old one.
-    fn unmet_by_new_release(&self, run: &Run, Hit { sender: process, was_serving, .. }: Hit<'_>) -> Option<Readiness> {
-        let (Readiness { ports, finishes, is_optional, limit, .. }, world) =
-            (self.declared.get(&process)?, run.world.borrow());
-        let is_starting = *finishes || !ports.is_empty() && !was_serving;
-        (is_starting && world.processes.get(process).release == Some(Release::New)).then(|| Readiness {
-            ports: ports.clone(),
-            finishes: *finishes,
-            is_optional: *is_optional,
-            limit: *limit,
-            ..Readiness::default()
-        })
+    fn is_starting_new_release(&self, run: &Run, Hit { sender, was_serving, .. }: Hit<'_>) -> bool {
+        let is_starting = |declared: &Readiness| declared.finishes || !declared.ports.is_empty() && !was_serving;
+        self.declared.get(&sender).is_some_and(is_starting)
+            && run.world.borrow().processes.get(sender).release == Some(Release::New)
     }
 
     fn plan_check(&mut self, run: &Run, hooks: &Weak<RunHooks>) {
@@ -238,7 +246,8 @@ fn check_new_releases(run: &Run, weak: &Weak<RunHooks>) {
     let Some(hooks) = weak.upgrade() else { return };
     let mut supervisor = hooks.supervisor.borrow_mut();
     let mut waiting = std::mem::take(&mut supervisor.new_releases);
-    let (quiet_since, settled_since) = (hooks.injector.borrow().quiet_since(), hooks.injector.borrow().settled_since());
+    let (quiet_since, settled_since) =
+        (hooks.injector.borrow().quiet_beside_operation(), hooks.injector.borrow().settled_since());
     supervisor.check(run, &mut waiting, quiet_since);
     // A fault without an end excuses every attempt, and the checks would keep the run from ending.
     let now = run.world.borrow().now();
@@ -262,7 +271,7 @@ impl Sim {
             let hooks = std::rc::Rc::clone(&self.hooks);
             self.execute(Time::MAX, Until::Condition(&mut || !hooks.supervisor.borrow().has_fault()));
         }
-        let has_checked_release = self.hooks.supervisor.borrow().cue.is_some();
-        self.read_remains(StartKind::Upgrade, has_checked_release);
+        let was_interrupted = self.hooks.supervisor.borrow().has_interrupted_release;
+        self.read_remains(StartKind::Upgrade, was_interrupted);
     }
 }

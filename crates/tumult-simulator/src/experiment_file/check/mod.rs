@@ -56,6 +56,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
         )?;
     }
     names(definition)?;
+    super::deploy::check(definition)?;
     definition.spare.0.iter().try_for_each(|name| is_among(name, definition.machine_names(), "machine", "spare"))?;
     definition.test.iter().try_for_each(Test::check)?;
     definition.disks.check()?;
@@ -282,7 +283,11 @@ pub(super) fn fault(key: &str, line: &str, definition: &Definition) -> Result<()
         is_among(name, definition.process_names(), "machine or client", key)?;
         let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));
         let reason = format!("`{name}` has no new release; give its machine an `upgrade` key");
-        require(has_release || ![FaultKind::Upgrade, FaultKind::Rollback].contains(&kind), key, reason)?;
+        let needs_release = match &fault.what {
+            fault::What::Deploy(_, rollout) => *rollout != fault::Rollout::Unchanged,
+            _ => [FaultKind::Upgrade, FaultKind::Rollback].contains(&kind),
+        };
+        require(has_release || !needs_release || definition.deploy.is_tested, key, reason)?;
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ const WITHOUT_EFFECT: &str = "annotations attach build develop env_file expose e
     platform profiles pull_policy pull_refresh_after";
 
 /// The keys without which most services still work, with what happens instead.
-const IGNORED: [(&str, &str); 6] = [
+const IGNORED: [(&str, &str); 5] = [
     (
         "blkio_config cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime \
          cpu_shares cpus cpuset mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj \
@@ -24,7 +24,6 @@ const IGNORED: [(&str, &str); 6] = [
     ("dns dns_opt dns_search domainname external_links extra_hosts", "only the names of machines can be resolved"),
     ("mac_address", "the machine has an address of the simulation"),
     ("stdin_open tty", "standard input is empty, and no stream is a terminal"),
-    ("stop_grace_period", "a shutdown has the grace period of its fault, such as `random_faults.grace`"),
 ];
 
 /// The keys without which a service is another one, with the reason. So is each unknown key.

@@ -113,7 +113,6 @@ pub(crate) struct Service {
     pub(super) aliases: Vec<String>,
     pub(super) ports: Vec<Port>,
     pub(super) mounts: Vec<Mount>,
-    pub(super) stop_signal: Option<u32>,
     pub(super) health: HealthCheck,
     /// The keys without an effect, each with what happens instead.
     ignored: Vec<(String, String)>,

@@ -42,6 +42,7 @@ pub(super) struct Declared {
     pub(super) healthcheck: Health,
     pub(super) restart: Option<String>,
     pub(super) stop_signal: Option<String>,
+    pub(super) stop_grace_period: Option<String>,
     pub(super) networks: BTreeMap<String, Option<Attachment>>,
     pub(super) links: Vec<String>,
     pub(super) container_name: Option<String>,

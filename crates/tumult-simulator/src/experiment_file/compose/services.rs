@@ -1,8 +1,9 @@
 //! Translates one service into a machine.
 
 use std::num::NonZeroU32;
+use std::time::Duration;
 
-use tumult_images::{HealthCheck, signal_number};
+use tumult_images::HealthCheck;
 
 use super::project::{Condition, Declared, DeclaredPort, Health, Project};
 use super::{KEY, Port, Service, keys, refusal, storage};
@@ -10,7 +11,7 @@ use crate::experiment_file::check::require;
 use crate::experiment_file::definition::Machine;
 use crate::experiment_file::problem::Problem;
 use crate::experiment_file::restart::{Restart, RestartLimit};
-use crate::experiment_file::values::{Names, SPAN_MAX, Span, Words};
+use crate::experiment_file::values::{Named, Names, SPAN_MAX, Span, Words};
 
 /// Returns the machine of the service `name`. The keys of its `entry` in the experiment file take precedence.
 pub(super) fn machine(project: &Project, name: &str, entry: Option<Machine>) -> Result<Machine, Problem> {
@@ -154,21 +155,26 @@ fn set_container(machine: &mut Machine, service: &mut Service, project: &Project
     if !declared.deploy.resources.is_empty() {
         service.ignored.push(("deploy.resources".into(), keys::NO_LIMITS.into()));
     }
-    service.stop_signal =
-        declared.stop_signal.as_deref().map(signal_number).transpose().map_err(invalid("stop_signal"))?;
+    let signal = declared.stop_signal.as_deref().map(str::parse).transpose().map_err(invalid("stop_signal"))?;
+    let grace =
+        declared.stop_grace_period.as_deref().map(duration).transpose().map_err(invalid("stop_grace_period"))?;
+    machine.stop_signal = machine.stop_signal.take().or(signal.map(Named));
+    machine.stop_grace_period = machine.stop_grace_period.or(grace.map(|grace| Span(grace.min(SPAN_MAX))));
     service.health = health_check(&declared.healthcheck).map_err(invalid("healthcheck"))?;
     service.ignored.extend(storage::ignored_options(declared));
     service.mounts = storage::mounts(project, name)?;
     Ok(())
 }
 
+fn duration(text: &str) -> Result<Duration, String> {
+    humantime::parse_duration(text).map_err(|why| format!("invalid duration `{text}`: {why}"))
+}
+
 fn health_check(
     Health { test, interval, timeout, start_period, retries, disable }: &Health,
 ) -> Result<HealthCheck, String> {
     let nanoseconds = |text: &Option<String>| {
-        let text = text.as_deref().unwrap_or("0s");
-        let duration = humantime::parse_duration(text).map_err(|why| format!("invalid duration `{text}`: {why}"));
-        duration.map(|duration| duration.as_nanos().try_into().unwrap_or(u64::MAX))
+        duration(text.as_deref().unwrap_or("0s")).map(|duration| duration.as_nanos().try_into().unwrap_or(u64::MAX))
     };
     Ok(HealthCheck {
         test: if *disable { vec!["NONE".into()] } else { test.clone() },

@@ -34,6 +34,7 @@ fn service_becomes_a_machine() {
         "environment": {"SET": "1", "UNSET": null}, "restart": "on-failure:2", "stop_signal": "SIGQUIT",
         "ports": [{"target": 80, "published": "8000-8001", "protocol": "tcp"}, {"target": 81}],
         "networks": {"default": {"aliases": ["www"]}}, "container_name": "front", "deploy": {"replicas": 2},
+        "stop_grace_period": "1m30s",
         "healthcheck": {"test": ["CMD", "true"], "interval": "1m0.5s"}, "tmpfs": ["/run:rw"],
         "volumes": [{"type": "bind", "source": "/real", "target": "/app", "read_only": true}],
         "depends_on": {"init": {"condition": "service_completed_successfully"}},
@@ -49,10 +50,11 @@ fn service_becomes_a_machine() {
     );
     assert_eq!(web.env.keys().collect::<Vec<_>>(), ["SET"]);
     assert_eq!((web.restart, web.restart_limit.unwrap().starts.get()), (Some(Restart::OnFailure), 3));
-    let Service { after, aliases, ports, mounts, stop_signal, health, ignored, .. } = service(web);
+    let Service { after, aliases, ports, mounts, health, ignored, .. } = service(web);
     assert_eq!((after["init"], &*aliases.join(" ")), (Condition::Completed, "Web front www"));
     assert_eq!(*ports, [Port { target: 80, published: Some(8000) }, Port { target: 81, published: None }]);
-    assert_eq!((*stop_signal, health.interval, ignored.len()), (Some(3), 60_500_000_000, 0));
+    assert_eq!((health.interval, ignored.len()), (60_500_000_000, 0));
+    assert_eq!((web.stop_signal.as_ref().unwrap().0.0, web.stop_grace_period.unwrap().0.as_secs()), (3, 90));
     let mounts: Vec<_> =
         mounts.iter().map(|mount| (&*mount.target, mount.content.clone(), mount.is_read_only)).collect();
     assert_eq!(mounts, [("/app", Mounted::Real("/real".into()), true), ("/run", Mounted::TEMPORARY, false)]);

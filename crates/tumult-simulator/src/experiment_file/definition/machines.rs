@@ -6,10 +6,11 @@ use serde::Deserialize;
 
 use super::Disk;
 use crate::experiment_file::compose::Service;
+use crate::experiment_file::deploy::NewFiles;
 use crate::experiment_file::failure_mode::Guard;
 use crate::experiment_file::login::Login;
 use crate::experiment_file::restart::{Restart, RestartLimit};
-use crate::experiment_file::values::{Names, Span, Words};
+use crate::experiment_file::values::{Named, Names, Span, StopSignal, Words};
 use crate::programs::Needs;
 
 /// One or more identical machines that run a command. `{machine}` in commands and `env` expands to the machine's name.
@@ -48,8 +49,16 @@ pub(crate) struct Machine {
     /// The other settings of a Compose service.
     #[serde(skip)]
     pub(crate) service: Option<Service>,
-    /// The new release's command, which the `upgrade` fault switches to.
+    /// The command of the new release, which `auto` deploys.
     pub(crate) upgrade: Option<Words>,
+    /// Set if that release has other real files.
+    #[serde(skip)]
+    pub(crate) new_files: Option<NewFiles>,
+    /// The signal with which a shutdown asks it to exit, such as `SIGINT`. Default: that of its image, or `SIGTERM`.
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    pub(crate) stop_signal: Option<Named<StopSignal>>,
+    /// The time after which a deploy, and a shutdown of `auto`, kill it. Default: 10 s.
+    pub(crate) stop_grace_period: Option<Span>,
     #[serde(skip)]
     pub(crate) needs: BTreeMap<String, Needs>,
     pub(crate) guard: Option<Guard>,

@@ -15,6 +15,7 @@ use tumult_sim::journal::Outcome;
 use super::check::parse_fault;
 use super::compose::Compose;
 use super::consistency::Consistency;
+use super::deploy::Deploy;
 use super::failure_mode::FailureMode;
 use super::invariants::DataInvariant;
 use super::login::Login;
@@ -71,6 +72,8 @@ pub(super) struct Definition {
     /// The machines of the system under test.
     #[serde(default)]
     pub(super) machines: Vec<Machine>,
+    #[serde(default)]
+    pub(super) deploy: Deploy,
     /// Machines that neither random faults nor searches stop, such as a stand-in for a third party.
     #[serde(default)]
     pub(super) spare: Names,
@@ -88,7 +91,7 @@ pub(super) struct Definition {
     pub(super) outer_test: Option<&'static str>,
     /// The search strategy, as for `--search`. `auto` divides its time among all searches, and needs no checks.
     pub(super) search: Option<Search>,
-    /// Restricts `auto`, `requests` or `races` to these machines, to `startup`, or to the requests with these words.
+    /// Restricts `auto`, `requests` or `races` to these machines, to `startup`, to `deploy`, or to the requests with these words.
     #[serde(default)]
     pub(super) focus: Names,
     /// If set to 2, a request search adds a second fault during each recovery. Default: 1.

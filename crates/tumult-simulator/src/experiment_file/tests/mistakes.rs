@@ -168,7 +168,8 @@ fn command_of_a_workload_begins_with_a_program_or_a_word_of_the_shell() {
              commands.add = 'echo {{element}}'\ncommands.read = '{line}'\n"
         );
         super::super::parse("x.toml", text.as_bytes(), |definition| {
-            resolve(definition, &in_repository("scripts/release"))
+            let folder = in_repository("scripts/release");
+            resolve(definition, &folder, &folder)
         })
     };
     for line in ["cat /a", "./install.sh", "cd /; ls", "if true; then ls; fi", "A=1 ls", "(ls)"] {
@@ -184,7 +185,7 @@ fn real_files_are_found_from_the_folder_of_the_file() {
     let folder = in_repository("scripts/release").canonicalize().unwrap();
     let read = |program: &str| {
         let text = TOML.replace("redis-server", program);
-        super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &folder))
+        super::super::parse("x.toml", text.as_bytes(), |definition| resolve(definition, &folder, &folder))
     };
     assert_eq!(read("./install.sh").unwrap().machines[0].command.0[0], folder.join("install.sh").to_str().unwrap());
     assert!(read("sh").unwrap().machines[0].command.0[0].ends_with("/sh"));

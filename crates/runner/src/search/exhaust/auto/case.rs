@@ -22,7 +22,7 @@ pub(in crate::search::exhaust) struct Case {
     pub(super) condition: String,
     /// Equal for the faults that disturb their work in a similar way.
     pub(super) likeness: String,
-    pub(super) config: SimConfig,
+    pub(in crate::search::exhaust) config: SimConfig,
     /// At a crash point, the parts that its disk may lose.
     pub(super) crash: Option<Arc<PendingParts>>,
     /// Set if a milder fault can take the place of its own.
@@ -66,6 +66,12 @@ impl Case {
 
     pub(in crate::search::exhaust) fn at(self, spot: Spot) -> Self {
         Self { spot: Some(spot), ..self }
+    }
+
+    /// Says that its fault follows that of an `earlier` case, so that no milder one can replace both.
+    pub(in crate::search::exhaust) fn following(mut self, earlier: &Self) -> Self {
+        self.aim.iter_mut().for_each(|aim| _ = aim.data.insert(earlier.condition.clone()));
+        Self { condition: format!("{}, and then {}", earlier.condition, self.condition), spot: None, ..self }
     }
 
     /// Keeps it out of the first pass.
@@ -114,7 +120,12 @@ impl Case {
         let is_long = self.faults().any(|fault| fault.lasts > Some(SHORT));
         let stops = self.faults().filter(|fault| stop_of(fault) != Stop::None).count() as u32;
         let adds_instance = self.faults().any(|fault| matches!(fault.what, What::Race(_, Rival::Instance, _)));
-        let starts = stops + u32::from(self.part == Part::Startup) + u32::from(adds_instance);
+        let deployed =
+            |fault: &PlannedFault| if let What::Deploy(machines, _) = &fault.what { machines.len() as u32 } else { 0 };
+        let starts = stops
+            + self.faults().map(deployed).sum::<u32>()
+            + u32::from(self.part == Part::Startup)
+            + u32::from(adds_instance);
         workload * if is_long { LONG_FAULT } else { 1 } + START * starts
     }
 

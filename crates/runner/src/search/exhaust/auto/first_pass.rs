@@ -19,6 +19,12 @@ pub(in crate::search::exhaust) enum BasicFault {
     RefusedRival,
     /// Its worker stalls until another one has taken over.
     Stall,
+    /// Its machine gets the stop signal, in its first process or in all.
+    Shutdown,
+    ShutdownOfAll,
+    /// These two concern no single write.
+    Deploy,
+    Failover,
 }
 
 /// The question that a case can answer for the first pass.

@@ -1,5 +1,6 @@
 //! Finds the mildest fault that causes a finding: a lost reply before a shutdown, a shutdown before a kill, and a kill before
-//! a power loss. Random faults and lost changes are dropped as long as the finding stays.
+//! a power loss. Random faults and lost changes are dropped as long as the finding stays. A deploy is not to blame if
+//! restarts of the old release do the same harm.
 
 use std::time::Duration;
 
@@ -7,14 +8,15 @@ use super::case::stop_of;
 use super::trial::defect_of;
 use super::{Auto, Case};
 use crate::search::exhaust::requests::DOWNTIME;
-use crate::search::findings::{Key, Part, Stop};
+use crate::search::findings::{FaultClass, Key, Part, Stop};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
+use tumult_base::VecMap;
 use tumult_kernel::disk::{Lost, merged};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::audit::Audit;
-use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
+use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, Rollout, What, When};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
 
 /// Maximum number of runs that drop faults or losses of one finding.
@@ -54,6 +56,9 @@ impl Auto<'_> {
         audit: Option<Audit>,
         key: &Key,
     ) -> Option<(Case, RunOutcome)> {
+        if key.class == Some(FaultClass::Shutdown) {
+            return None;
+        }
         let run_with = |case: &Case, audit: Option<Audit>| {
             let mut case = case.clone();
             case.config.search.audit = audit;
@@ -71,9 +76,9 @@ impl Auto<'_> {
                 .and_then(|found| if audit == own_audit { Some(found) } else { run_with(&other, audit) })
         };
         let start = smaller.as_ref().unwrap_or(case);
-        let found = start.milder(self.schedule.grace).into_iter().find_map(&mut confirmed).or_else(|| {
+        let found = start.milder(&self.schedule.graces).into_iter().find_map(&mut confirmed).or_else(|| {
             let kill = self.kills_before(start).find_map(&mut confirmed)?;
-            kill.0.milder(self.schedule.grace).into_iter().find_map(&mut confirmed).or(Some(kill))
+            kill.0.milder(&self.schedule.graces).into_iter().find_map(&mut confirmed).or(Some(kill))
         });
         found.or_else(|| run_with(&smaller?, audit))
     }
@@ -112,7 +117,11 @@ impl Case {
     }
 
     /// Returns the cases with a milder fault at the same spot, the mildest first.
-    fn milder(&self, grace: Duration) -> Vec<Self> {
+    fn milder(&self, graces: &VecMap<String, Duration>) -> Vec<Self> {
+        if let [deploy @ PlannedFault { what: What::Deploy(machines, _), .. }] = self.faults().collect::<Vec<_>>()[..] {
+            let restarts = PlannedFault { what: What::Deploy(machines.clone(), Rollout::Unchanged), ..deploy.clone() };
+            return vec![Self { condition: "the machines restart in turn".into(), ..self.with(&[restarts]) }];
+        }
         let (Some(spot), Some(fault)) = (&self.spot, self.faults().next()) else { return vec![] };
         let Some(machine) = fault.what.processes().first().copied().cloned() else { return vec![] };
         let (mut when, mut kill) = (fault.when.clone(), (What::Kill(machine.clone()), Some(DOWNTIME)));
@@ -125,7 +134,8 @@ impl Case {
             matches!(&when, When::On(condition) if condition.pattern().is_some_and(|pattern| pattern.reply.is_some()));
         let lost_reply = spot.sender.clone().filter(|_| has_reply).map(|sender| (What::Disconnect(sender), None));
         // Nobody shuts down a server that has not started.
-        let shutdown = (self.part != Part::Startup).then(|| (What::Shutdown(machine, grace), Some(grace + DOWNTIME)));
+        let grace = graces.get(&machine).copied().filter(|_| self.part != Part::Startup);
+        let shutdown = grace.map(|grace| (What::Shutdown(machine, grace), Some(grace + DOWNTIME)));
         let all = [lost_reply, shutdown, Some(kill)].into_iter().flatten();
         let faults = all.map(|(what, lasts)| PlannedFault { id: fault.id.clone(), when: when.clone(), what, lasts });
         faults.filter(|other| stop_of(other) < stop_of(fault)).map(|other| self.with(&[other])).collect()

@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 use super::crash_points::Point;
 use super::progress::Progress;
 use super::requests::Oracle;
-use super::requests::audit::has_failing_flow;
+use super::requests::audit::failing_flow;
 use super::{CausedFailure, plain};
 use crate::search::builder::Search;
 use crate::search::evidence::Evidence;
@@ -92,7 +92,7 @@ impl Search {
         // The first run of executables may also have prepared their disks.
         let run_time = begun.elapsed().min(first.executables.cost * 2);
         // The checks that need no declaration expect nothing of a flow that does not work.
-        if first.failure.is_some() || first.listing.races.test.has_no_checks && has_failing_flow(&first) {
+        if first.failure.is_some() || first.listing.races.test.has_no_checks && failing_flow(&first).is_some() {
             self.remember(&strict, &config, &first);
             let warnings =
                 Vec::from_iter(first.failure.is_some().then(|| "the run fails without any fault of the search".into()));
@@ -159,7 +159,7 @@ impl Search {
         });
         self.state.describe("planning the cases".into(), None);
         let survey = Survey::new(self, config, first);
-        Schedule::new(survey.cases(runner, points, races, singles), self.only_case().1, survey.grace())
+        Schedule::new(survey.cases(runner, points, races, singles), self.only_case().1, survey.graces())
     }
 
     fn with_one_seed(&self) -> Self {

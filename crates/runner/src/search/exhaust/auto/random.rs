@@ -7,9 +7,10 @@ use super::{CLOCK_STEP_NS, Case, SURGE, Survey};
 use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
 use crate::search::seeds::{Cases, seed_of};
-use tumult_base::{Key, Time, VecSet};
+use tumult_base::{Key, VecSet};
 use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{FaultKind, PlannedFault, Profile, What, When};
+use tumult_scenario::operator::GRACE;
 use tumult_scenario::requests::Listing;
 
 /// A long outage exceeds a timeout or a lease of one minute.
@@ -31,18 +32,6 @@ fn count(Survey { search, .. }: &Survey<'_>) -> u64 {
     if search.time_budget.is_some() && search.bug.is_none() { CASES_MAX } else { seeds.min(CASES_MAX) }
 }
 
-/// Returns a case with these faults. Their times count from the beginning of the period for faults.
-fn case(survey: &Survey<'_>, part: Part, condition: String, faults: Vec<(Duration, What, Option<Duration>)>) -> Case {
-    let (listing, mut config) = (&survey.run.listing, survey.config.clone());
-    let (origin, start) =
-        if listing.begins_with_triggers { ("t", Time::ZERO) } else { ("", listing.observations.period.start) };
-    for (number, (after, what, lasts)) in (1..).zip(faults) {
-        let fault = PlannedFault { id: format!("{origin}e{number}"), when: When::At(start + after), what, lasts };
-        config.plan.get_or_insert_default().push(fault).expect("each fault has a new ID");
-    }
-    Case::new(part, ANY_WORK.into(), condition, config)
-}
-
 /// Keeps each machine that works with another one down for a long time, which prolongs DURING. One that must not be killed
 /// is only unreachable.
 pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
@@ -58,7 +47,7 @@ pub(super) fn outages(survey: &Survey<'_>) -> Vec<Case> {
         let condition =
             format!("{name} is {} for {} s", if can_kill { "down" } else { "unreachable" }, OUTAGE.as_secs());
         let what = if can_kill { What::Kill(name) } else { What::Isolate(name) };
-        case(survey, Part::Operations, condition, vec![(survey.duration() / 4, what, Some(OUTAGE))])
+        survey.timed_case(Part::Operations, ANY_WORK, condition, vec![(survey.duration() / 4, what, Some(OUTAGE))])
     };
     machines.into_iter().map(outage).collect()
 }
@@ -74,7 +63,7 @@ pub(super) fn plans(survey: &Survey<'_>) -> Vec<Case> {
     let kinds = [Kill, PowerLoss, Shutdown, Pause, Partition, Clock].into_iter().filter(is_tolerated);
     let longest = LONGEST.min(horizon / 3);
     let profile = kinds.fold(Profile::none(), |profile, kind| profile.weight(kind, 1));
-    let profile = profile.every(horizon / FAULTS).lasting(longest / 20, longest).grace(survey.grace()).max_active(1);
+    let profile = profile.every(horizon / FAULTS).lasting(longest / 20, longest).grace(grace(survey)).max_active(1);
     let plan = |number: u64| {
         let key = Key::root(survey.config.seed).child("auto").numbered(number);
         let drawn = profile.draw(&key, &names, horizon).expect("the profile names no process");
@@ -83,9 +72,15 @@ pub(super) fn plans(survey: &Survey<'_>) -> Vec<Case> {
         let calm = faults.first().map(|(after, _, lasts)| *after + lasts.unwrap_or_default())?;
         let surging = survey.run.listing.observations.surging.iter().filter(|_| number % 4 == 3);
         faults.extend(surging.map(|client| (calm, What::Surge(survey.name(*client), SURGE), Some(longest / 2))));
-        Some(case(survey, Part::Random, "these faults occur".into(), faults))
+        Some(survey.timed_case(Part::Random, ANY_WORK, "these faults occur".into(), faults))
     };
     (0..count(survey)).filter_map(plan).collect()
+}
+
+/// Returns the grace period of a random shutdown, which must end in the time for faults.
+fn grace(survey: &Survey<'_>) -> Duration {
+    let longest = survey.run.listing.ends_at.map_or(GRACE, |_| GRACE.min(survey.duration() / 2));
+    survey.tolerance().and_then(|tolerance| tolerance.grace).unwrap_or(longest)
 }
 
 /// Returns the parts of a drawn fault. A larger step of a clock would delay scheduled work beyond most checks.

@@ -21,8 +21,8 @@ pub(super) struct Schedule {
     pub(super) cases: Vec<Case>,
     /// The number of the cases in the first pass.
     pub(super) first_pass: usize,
-    /// The grace period of a shutdown.
-    pub(super) grace: Duration,
+    /// The grace period of each machine.
+    pub(super) graces: VecMap<String, Duration>,
     /// The cost of the cases before each index, and of all.
     costs: Vec<u32>,
 }
@@ -90,13 +90,13 @@ fn ordered<K: Ord + Copy>(cases: Vec<Case>, mut key: impl FnMut(&Case) -> K) -> 
 
 impl Schedule {
     /// Orders the cases, and keeps those of a `shard`.
-    pub(super) fn new(cases: Vec<Case>, shard: Shard, grace: Duration) -> Self {
+    pub(super) fn new(cases: Vec<Case>, shard: Shard, graces: VecMap<String, Duration>) -> Self {
         let cases = shard.select(in_turns(by_novelty(cases)));
         let mut costs = vec![0];
         for case in &cases {
             costs.push(costs[costs.len() - 1] + case.cost());
         }
-        Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, grace, costs }
+        Self { first_pass: cases.partition_point(|case| case.is_in_first_pass), cases, graces, costs }
     }
 
     /// Returns the part of an earlier progress that counts. Another number of random cases changes the second pass.
@@ -117,7 +117,7 @@ impl Schedule {
     pub(super) fn coverage(&self, done: &Done) -> Vec<Coverage> {
         let mut all = VecMap::<(Part, &str, String), [u64; 4]>::new();
         for (index, case) in self.cases.iter().enumerate() {
-            let fault = case.faults().next().filter(|_| case.part.is_directed());
+            let fault = case.faults().last().filter(|_| case.part.is_directed());
             let fault = fault.map_or_else(|| "random".into(), |fault| fault.what.kind().to_string());
             let [planned, tried, failed, left] = all.get_or_default((case.part, &case.work, fault));
             *planned += 1;
@@ -144,7 +144,7 @@ mod tests {
     }
 
     fn order(cases: Vec<Case>) -> Vec<String> {
-        Schedule::new(cases, Shard::WHOLE, Duration::ZERO).cases.into_iter().map(|case| case.condition).collect()
+        Schedule::new(cases, Shard::WHOLE, VecMap::new()).cases.into_iter().map(|case| case.condition).collect()
     }
 
     #[test]
@@ -162,7 +162,7 @@ mod tests {
         let schedule = |random: usize| {
             let mut cases = vec![case(Part::Random, "random", "reset x"); random];
             cases.push(Case { is_in_first_pass: true, ..case(Part::Requests, "a", "kill x") });
-            Schedule::new(cases, Shard::WHOLE, Duration::ZERO)
+            Schedule::new(cases, Shard::WHOLE, VecMap::new())
         };
         let tried = |random| schedule(random).continued(Done { tried: 3, ..Done::nothing_of(&schedule(5)) }).tried;
         assert_eq!([tried(5), tried(4)], [3, 1]);

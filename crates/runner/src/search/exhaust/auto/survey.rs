@@ -9,22 +9,20 @@ use super::{crashes, first_pass, pins, random};
 use crate::search::builder::Search;
 use crate::search::exhaust::crash_points::Point;
 use crate::search::exhaust::requests::audit::flows;
-use crate::search::exhaust::requests::{Focus, Oracle};
+use crate::search::exhaust::requests::{Focus, Oracle, deploys, recoveries};
 use crate::search::findings::{Part, Stop};
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
 use tumult_base::{OrderBy, Time, VecMap};
 use tumult_scenario::audit::{Flow, Tolerance};
-use tumult_scenario::fault::{FaultKind, PlannedFault};
+use tumult_scenario::fault::{FaultKind, PlannedFault, What, When};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
-/// The grace period of a shutdown, as in Docker.
-const GRACE: Duration = Duration::from_secs(10);
 /// Maximum number of services through which a call is followed back to its client.
 const DEPTH_MAX: usize = 8;
 
 pub(in crate::search::exhaust) struct Survey<'a> {
-    pub(super) search: &'a Search,
+    pub(in crate::search::exhaust) search: &'a Search,
     pub(in crate::search::exhaust) config: &'a SimConfig,
     pub(in crate::search::exhaust) run: &'a RunOutcome,
     pub(in crate::search::exhaust) oracle: Oracle,
@@ -33,7 +31,7 @@ pub(in crate::search::exhaust) struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    pub(super) fn new(search: &'a Search, config: &'a SimConfig, run: &'a RunOutcome) -> Self {
+    pub(in crate::search::exhaust) fn new(search: &'a Search, config: &'a SimConfig, run: &'a RunOutcome) -> Self {
         Self {
             search,
             config,
@@ -57,7 +55,8 @@ impl<'a> Survey<'a> {
         let singles: Vec<_> =
             singles.iter().map(|single| Survey::new(self.search, &single.config, &single.run)).collect();
         let [requests, mut operations] = self.search.request_cases(self, &singles);
-        operations.extend(random::outages(self));
+        operations.splice(..0, deploys::cases(self, runner));
+        operations.extend(recoveries::cases(self, runner).into_iter().chain(random::outages(self)));
         let (mut pieces, mut crashes) = (Pieces::new(), vec![]);
         for (single, points) in singles.iter().zip(own_points) {
             crashes.extend(crashes::cases(single, points.unwrap_or_default(), &mut pieces));
@@ -89,11 +88,11 @@ impl<'a> Survey<'a> {
         steps.filter(|step| step.is_read).any(|step| step.words == words)
     }
 
-    pub(super) fn omit(&self, what: &str) {
+    pub(in crate::search::exhaust) fn omit(&self, what: &str) {
         self.search.state.ledger().meet(Obligation::Omissions, what, 1);
     }
 
-    pub(super) const fn tolerance(&self) -> Option<&Tolerance> {
+    pub(in crate::search::exhaust) const fn tolerance(&self) -> Option<&Tolerance> {
         self.run.listing.observations.tolerance.as_ref()
     }
 
@@ -120,19 +119,37 @@ impl<'a> Survey<'a> {
             && !self.is_spared(&self.name(process))
     }
 
-    /// Returns the grace period of a shutdown, which must end in the time for faults.
-    pub(in crate::search::exhaust) fn grace(&self) -> Duration {
-        let longest = self.run.listing.ends_at.map_or(GRACE, |_| GRACE.min(self.duration() / 2));
-        self.tolerance().and_then(|it| it.grace).unwrap_or(longest)
+    /// Returns the grace period of each machine, by its name.
+    pub(super) fn graces(&self) -> VecMap<String, Duration> {
+        let machines = self.run.listing.observations.machines.iter();
+        machines.map(|(process, machine)| (self.name(*process), machine.grace)).collect()
+    }
+
+    /// Returns a case with these faults. Their times count from the beginning of the period for faults.
+    pub(in crate::search::exhaust) fn timed_case(
+        &self,
+        part: Part,
+        work: &str,
+        condition: String,
+        faults: Vec<(Duration, What, Option<Duration>)>,
+    ) -> Case {
+        let (listing, mut config) = (&self.run.listing, self.config.clone());
+        let (origin, start) =
+            if listing.begins_with_triggers { ("t", Time::ZERO) } else { ("", listing.observations.period.start) };
+        for (number, (after, what, lasts)) in (1..).zip(faults) {
+            let fault = PlannedFault { id: format!("{origin}e{number}"), when: When::At(start + after), what, lasts };
+            config.plan.get_or_insert_default().push(fault).expect("each fault has a new ID");
+        }
+        Case::new(part, work.into(), condition, config)
     }
 
     /// Returns the length of the time for faults.
-    pub(super) fn duration(&self) -> Duration {
+    pub(in crate::search::exhaust) fn duration(&self) -> Duration {
         let period = &self.run.listing.observations.period;
         period.end.saturating_since(period.start)
     }
 
-    pub(super) fn name(&self, process: u32) -> String {
+    pub(in crate::search::exhaust) fn name(&self, process: u32) -> String {
         self.run.process_names[process as usize].clone()
     }
 

@@ -8,6 +8,7 @@ use crate::search::State;
 use crate::search::builder::Search;
 use crate::search::census::headline;
 use crate::search::exhaust::caused_failure::trigger_of;
+use crate::search::exhaust::requests::audit::only_shutdown;
 use crate::search::findings::checks::{CATCH_ALLS, NO_RECOVERY};
 use crate::search::findings::{FaultClass, Finding, Findings, Key, Part, Standing};
 use crate::search::main_loop::RunDigest;
@@ -184,8 +185,10 @@ impl<'a> Examiner<'a> {
     ) -> Finding {
         let (subject, plan) = (&self.search.subject, case.config.plan.as_ref().unwrap_or(&run.plan));
         let faults = || plan.iter().filter(|fault| fault.is_searched() || case.part == Part::Seeds);
-        let work = (is_ambiguous && case.is_aimed()).then(|| masked(&case.work));
-        let class = FaultClass::of(faults().map(|fault| fault.what.kind()));
+        let is_handled = only_shutdown(run).is_some_and(|shutdown| shutdown.is_handled);
+        let class =
+            if is_handled { Some(FaultClass::Shutdown) } else { FaultClass::of(faults().map(|fault| &fault.what)) };
+        let work = (is_ambiguous && case.is_aimed() || class == Some(FaultClass::Failover)).then(|| masked(&case.work));
         let key =
             Key { symptom: symptom.into(), defect, work, class, stop: faults().map(stop_of).max().unwrap_or_default() };
         let token = Token::of(&subject.id, &case.config);
@@ -212,7 +215,10 @@ impl<'a> Examiner<'a> {
 
 /// Returns whether more time for the recovery can remove a defect. The others are decided during their fault.
 const fn may_pass_with_time(defect: &Defect) -> bool {
-    !matches!(defect.sign, Sign::HalfStarted | Sign::RepeatedRetry | Sign::OpenTransaction)
+    !matches!(
+        defect.sign,
+        Sign::HalfStarted | Sign::RepeatedRetry | Sign::OpenTransaction | Sign::Dropped | Sign::Killed
+    )
 }
 
 /// Returns the facts about a failure of a run, if a built-in check has found it.

@@ -46,6 +46,11 @@ impl<'a> Requests<'a> {
         Self::within(run, &run.listing.period)
     }
 
+    /// Returns those of the whole run, also outside the period.
+    pub(super) fn of_whole(run: &'a RunOutcome) -> Self {
+        Self::within(run, &(0..u64::MAX))
+    }
+
     /// Returns the requests of the startup. Only those of a server that a search can interrupt, before it is ready, can be the
     /// first of their shape.
     pub(super) fn of_startup(run: &'a RunOutcome) -> Self {
@@ -170,7 +175,7 @@ impl<'a> Requests<'a> {
     }
 
     /// Returns the index of the request that the sender of the one with this `index` probably handles.
-    fn handled_during(&self, index: usize) -> Option<usize> {
+    pub(super) fn handled_during(&self, index: usize) -> Option<usize> {
         let all = &self.run.listing.exchanges;
         let handled = all[..index].iter().rposition(|it| it.receiver == all[index].sender)?;
         (all[handled].reply.as_ref()?.position > all[index].reply.as_ref()?.position).then_some(handled)

@@ -59,6 +59,9 @@ impl Place {
             What::Reset(_) => {
                 return Some(Aim { fault: BasicFault::Abandonment, data: self.write.clone().unwrap_or_default() });
             }
+            What::Failover(..) => return Some(Aim { fault: BasicFault::Failover, data: VecSet::new() }),
+            What::Shutdown(..) => BasicFault::Shutdown,
+            What::ShutdownAll(..) => BasicFault::ShutdownOfAll,
             What::Kill(_) => BasicFault::Kill,
             What::PowerLoss(_) => BasicFault::PowerLoss,
             What::Pause(_) if self.is_shared_work => BasicFault::Stall,
@@ -129,7 +132,8 @@ pub(super) fn at_requests<'a>(
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
         });
         let is_urgent = may_write(request.exchange) && oracle.covers(requests.run, request.exchange.sender);
-        let (write, is_shared_work) = (request.write.clone(), requests.is_shared_work(request));
+        let (write, is_shared_work) =
+            (request.write.clone(), request.write.is_some() && requests.is_shared_work(request));
         Some(Place { is_urgent, write, is_shared_work, ..Place::at(requests, request, disturbances.collect()) })
     };
     chosen.filter(|it| !ends_session(it.exchange)).filter_map(place).filter(|it| !it.disturbances.is_empty()).collect()

@@ -9,6 +9,8 @@ use tumult_scenario::sim::RunOutcome;
 
 /// The part that stands for all requests of the startup, unless a machine has this name.
 const STARTUP: &str = "startup";
+/// The part that stands for the deploys of `auto`. It selects no request.
+const DEPLOY: &str = "deploy";
 
 /// The selected places of one run. Without a restriction, it includes all.
 pub(in crate::search::exhaust) struct Focus<'a> {
@@ -44,6 +46,10 @@ impl<'a> Focus<'a> {
         self.parts.is_empty()
     }
 
+    pub(super) fn includes_deploy(&self) -> bool {
+        self.is_whole() || self.parts.iter().any(|(part, _)| *part == DEPLOY)
+    }
+
     pub(super) fn includes_future(&self, suspension: &Suspension) -> bool {
         self.parts.is_empty() || self.parts.iter().any(|(part, _)| self.is_process_of(part, suspension))
     }
@@ -64,9 +70,15 @@ impl<'a> Focus<'a> {
         for (part, selected) in self.parts.iter().filter(|_| !search.subject.is_ordinary()) {
             let is_used =
                 selected.contains(&true) || self.run.listing.suspensions.iter().any(|it| self.is_process_of(part, it));
+            if *part == DEPLOY && !is_used {
+                let can_deploy = self.run.listing.observations.machines.values().any(|machine| machine.has_new_release);
+                let why = || "the focus `deploy` needs the search `auto`, and a machine with a new release".into();
+                ledger.record(Obligation::Filter, part, can_deploy, &why);
+                continue;
+            }
             ledger.record(Obligation::Filter, part, is_used, &|| {
                 format!(
-                    "the focus `{part}` selects no request: expected a machine, `{STARTUP}`, or the words of a request"
+                    "the focus `{part}` selects no request: expected a machine, `{STARTUP}`, `{DEPLOY}`, or the words of a request"
                 )
             });
         }

@@ -3,7 +3,7 @@
 //!
 //! `distinct` finds a request of each `shape` within the `focus`. `disturbances` and `series` have the faults for it, which
 //! `order` sorts. `causes` lists the findings. The search of `races` starts from the
-//! same requests, and `auto` adds the faults of `operations`.
+//! same requests, and `auto` adds the faults of `operations`, `deploys` and `recoveries`.
 //!
 //! The `judge` has the oracle compare what a run has `observed` with its `references`. These come from the `audit` of a workload,
 //! from `starts`, from `races`, and from the `test_runs` of a plain test, whose `retries` the command inspects.
@@ -11,6 +11,7 @@
 pub(super) mod audit;
 mod causes;
 mod contrast;
+pub(super) mod deploys;
 mod distinct;
 mod disturbances;
 mod focus;
@@ -20,6 +21,7 @@ mod operations;
 mod order;
 mod plain_test;
 mod races;
+pub(super) mod recoveries;
 mod references;
 mod retries;
 mod series;
@@ -32,7 +34,7 @@ mod timing;
 use std::time::Instant;
 
 use super::End;
-use super::auto::{Case, Spot, Survey};
+use super::auto::{BasicFault, Case, Spot, Survey};
 use super::walk::{Depth, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::findings::Part;
@@ -51,7 +53,7 @@ use shape::{Shape, main_message};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
-use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::fault::{PlannedFault, What};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
 const NO_REQUESTS: &str = "the search has no requests: while a fault can occur, no process sends data to another one over \
@@ -98,7 +100,11 @@ impl Places {
     fn cases(&self, survey: &Survey<'_>, part: Part) -> Vec<Case> {
         let case = |trial: &Trial| {
             let (place, it) = self.steps(*trial)[0];
-            let work = survey.work_of(place.process, place.request_at);
+            // Each way of a failover reveals another bug.
+            let work = match &it.fault.what {
+                what @ What::Failover(..) => what.to_string(),
+                _ => survey.work_of(place.process, place.request_at),
+            };
             let config = self.config_of(survey.config, survey.run.executables.ready_at, *trial);
             let machine = it.fault.what.processes()[0];
             let words = it.words.replace("the sender", machine).replace("the receiver", machine);
@@ -174,7 +180,9 @@ impl Search {
         cases.extend(self.first_places(&requests, survey.oracle, &covered).0.cases(survey, Part::Requests));
         let repeated = cases_at(survey, &requests, &|request| covered.contains(&request.shape.in_any_order()));
         cases.extend(repeated.into_iter().map(Case::without_aim));
-        [cases, Places::of(operations::places(&requests, survey)).cases(survey, Part::Operations)]
+        let mut operations = Places::of(operations::places(&requests, survey)).cases(survey, Part::Operations);
+        operations.extend(operations::busy_shutdowns(&requests, survey));
+        [cases, operations]
     }
 
     /// Returns the places of the undisturbed run, and describes their extent. The `covered` shapes get only the faults of
@@ -253,6 +261,28 @@ impl Search {
             End::Passed | End::Interrupted => format!("no counterexample with {tried}"),
         }
     }
+}
+
+/// Returns the cases that add a lost reply or a kill of the sender to an `earlier` case, at the `chosen` requests of its run.
+/// For the first pass, all can count as writes of the same `data`.
+fn later_cases<'a>(
+    survey: &Survey<'_>,
+    requests: &Requests<'_>,
+    chosen: impl Iterator<Item = &'a Request<'a>>,
+    earlier: &Case,
+    data: Option<&VecSet<String>>,
+) -> Vec<Case> {
+    let mut places = at_requests(requests, chosen, survey.oracle);
+    for place in &mut places {
+        place.write = data.cloned().or(place.write.take());
+        let (all, kill) = (std::mem::take(&mut place.disturbances), What::Kill(requests.name(place.process)));
+        let is_lost_reply =
+            |fault: &PlannedFault| place.aim(fault).is_some_and(|aim| aim.fault == BasicFault::LostReply);
+        let kept =
+            all.into_iter().filter(|Disturbance { fault, .. }| fault.what == kill || is_lost_reply(fault)).collect();
+        place.disturbances = kept;
+    }
+    Places::of(places).cases(survey, Part::Operations).into_iter().map(|case| case.following(earlier)).collect()
 }
 
 /// Records a fault of the search that has not occurred, so that the result does not claim it.

@@ -32,7 +32,7 @@ pub(super) struct Shape {
     /// The empty values in that reply, which tell the same for a row or a body.
     blanks: Vec<&'static str>,
     /// Whether its sender makes the same request next, as after a poll that has found nothing.
-    is_repeated: bool,
+    pub(super) is_repeated: bool,
 }
 
 impl Shape {

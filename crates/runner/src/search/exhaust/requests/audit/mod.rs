@@ -1,12 +1,13 @@
 //! The checks of a workload that need no declaration. They compare a disturbed run with fault-free ones.
 //!
-//! The `evidence` for each write comes from the `flows` of the clients. `recovery` checks that machines start and flows work again. If the
+//! The `evidence` for each write comes from the `flows` of the clients. `recovery` checks that machines start and flows work again, and `operations` that they stop cleanly. If the
 //! clients can `replay` the schedules of a `history`, the oracle gets these references, and otherwise only the `whole` undisturbed
 //! run. `wording` and `statements` describe the result.
 
 mod evidence;
 pub(in crate::search::exhaust) mod flows;
 mod history;
+mod operations;
 mod recovery;
 mod replay;
 mod statements;
@@ -20,6 +21,7 @@ use super::judge::{Anomaly, Judge, record};
 use super::observed::{gaps, observation};
 use super::references::{run_plainly, unrecorded};
 use crate::search::runner::Runner;
+pub(in crate::search::exhaust) use operations::only_shutdown;
 pub(super) use replay::Replays;
 use statements::Statements;
 use tumult_base::judge::{Ledger, Obligation};
@@ -28,7 +30,7 @@ use tumult_oracle::{Difference, Observation, Rigour, Schedule};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::audit::{Audit, Flow};
 use tumult_scenario::defect::{Defect, Sign};
-use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::fault::{FaultKind, PlannedFault};
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SearchOptions, SimConfig};
 use wording::Wording;
 
@@ -103,7 +105,7 @@ impl Judge {
                 &format!("the workload by {}", places.join(" and ")),
                 u64::from(!places.is_empty()),
             );
-        } else if usual.state.is_none() && !has_failing_flow(run) {
+        } else if usual.state.is_none() && failing_flow(run).is_none() {
             self.record_evidence((runner, &config), &usual, run, &mut ledger);
         }
         ledger
@@ -111,6 +113,12 @@ impl Judge {
 
     /// Revises the verdict of a run with a fault of the search. If the run has continued after a violation, that hides nothing.
     pub(super) fn audit(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
+        if config.search.audit.is_some()
+            && run.plan.iter().any(PlannedFault::is_searched)
+            && operations::excuse_refused_rollback(run)
+        {
+            return;
+        }
         let observed = &run.listing.observations;
         let is_whole = |failure: &Failure| failure.invariant().is_some() && !observed.flows.is_empty();
         let is_due = observed.findings.is_empty()
@@ -126,8 +134,7 @@ impl Judge {
         run.ledger.meet(Obligation::Check, "the undisturbed run", 1);
         let (flows, mut anomalies) = (flows::of(run), recovery::of_machines(run, &usual.ended));
         if anomalies.is_empty() {
-            let calm_since = run.listing.observations.calm_since;
-            anomalies.extend(flows.iter().filter_map(|flow| recovery::of_flow(flow, &usual, calm_since, audit)));
+            anomalies.extend(flows.iter().filter_map(|flow| recovery::of_flow(flow, &usual, run, audit)));
         }
         // The data of a system that has not recovered says nothing more. Its outage is one finding, however many flows and
         // declared checks fail.
@@ -135,11 +142,19 @@ impl Judge {
             let outage = run.failure.is_none().then(|| anomalies.swap_remove(outage));
             return record(runner, run, outage.into_iter().collect());
         }
-        anomalies.extend(if usual.state.is_none() {
+        // Whatever differs between the two releases is no evidence against their deploy.
+        let mut config = config;
+        config.search.starts_new_release = !run.listing.operations.starts.is_empty();
+        // No reference has the requests of a busy connection, which a service may log or count.
+        anomalies.extend(if run.plan.iter().any(|fault| fault.what.kind() == FaultKind::KeepBusy) {
+            vec![]
+        } else if usual.state.is_none() {
             self.compare((runner, &config), audit, &usual, run)
         } else {
             self.compare_whole((runner, &config), &usual, &flows, run)
         });
+        operations::blame_replication(run, &mut anomalies);
+        anomalies.extend(operations::of_shutdown(run));
         // The clients record the data that they could not read back.
         for (subject, why) in run.ledger.take_misses(Obligation::Comparison) {
             run.ledger.miss(evidence::need_for_sight(run), &subject, &|| why.clone());
@@ -208,9 +223,10 @@ fn passes_during_faults(run: &RunOutcome, flows: &[Flow]) -> u64 {
     passes.filter(|steps| steps.iter().any(|time| Some(time.end) >= start && time.start <= end)).count() as u64
 }
 
-/// Returns whether a flow still fails at the end of a run.
-pub(in crate::search::exhaust) fn has_failing_flow(run: &RunOutcome) -> bool {
-    run.listing.observations.flows.iter().any(|flow| recovery::latest_failure(flow).is_some())
+/// Describes a flow that still fails at the end of a run.
+pub(in crate::search::exhaust) fn failing_flow(run: &RunOutcome) -> Option<String> {
+    let (step, reply) = run.listing.observations.flows.iter().find_map(recovery::latest_failure)?;
+    Some(format!("`{}` gets {}", step.words, reply.text))
 }
 
 /// Returns the settings of the `undisturbed` run with which a run is compared. Recorded flows are the same under each audit.

@@ -6,13 +6,11 @@ use std::time::Duration;
 use super::super::judge::Anomaly;
 use super::Usual;
 use tumult_base::{Time, VecSet};
-use tumult_scenario::audit::{Answer, Audit, Flow, Pass, Reading, Step};
+use tumult_scenario::audit::{Answer, Audit, Flow, Item, Pass, Reading, Step};
 use tumult_scenario::defect::{Defect, Sign};
 use tumult_scenario::sim::RunOutcome;
 
-/// A recovery that takes longer is listed.
-const SLOW: Duration = Duration::from_secs(30);
-/// So is a flow that still fails when its client ends, at least this long after the faults.
+/// A flow is listed if it still fails when its client ends, at least this long after the faults.
 const SUSPECT: Duration = Duration::from_secs(5);
 /// The traffic does not show whether a client has given up. So a reply is useless if it is not fast, and exceeds this
 /// multiple of the slowest usual one.
@@ -49,8 +47,9 @@ fn latency(sent: &Range<Time>) -> Duration {
     sent.end.saturating_since(sent.start)
 }
 
-/// Finds a flow that still fails long after `calm_since`, although the `undisturbed` one never does once it has begun to work.
-pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, calm_since: Time, audit: Audit) -> Option<Anomaly> {
+/// Finds a flow that still fails long after the faults of a `run`, although the `undisturbed` one never does once it has begun to work.
+pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, run: &RunOutcome, audit: Audit) -> Option<Anomaly> {
+    let calm_since = run.listing.observations.calm_since;
     let usual = super::flows::counterpart(flow, &undisturbed.flows)?;
     let has_failed = |pass: &&Pass| pass.failure.is_some();
     let mut later = usual.passes.iter().skip_while(has_failed).filter(|pass| pass.sent[0].start > calm_since);
@@ -65,12 +64,20 @@ pub(super) fn of_flow(flow: &Flow, undisturbed: &Usual, calm_since: Time, audit:
     // An interrupted pass can leave data with a fixed name, which is the client's own doing. So is a rate limit.
     let is_excused =
         reply.answer == Answer::Status(429) || !step.is_specific && matches!(reply.answer, Answer::Status(400..500));
-    (lasted >= if is_stuck { SUSPECT } else { SLOW }).then(|| {
+    (lasted >= if is_stuck { SUSPECT } else { Audit::SLOW_RECOVERY }).then(|| {
         let index = flow.steps.iter().position(|other| std::ptr::eq(other, step)).unwrap_or_default();
         let (machine, operation) = (undisturbed.machine_of(flow, index), Some(step.words.clone()));
         let defect =
             Defect { machine, operation, ..Defect::new(if is_stuck { Sign::Outage } else { Sign::SlowRecovery }) };
         let what = format!("{} s after the last fault, it gets {}", lasted.as_secs(), reply.text);
-        Anomaly::new(defect, what).listed_unless(is_stuck && lasted >= audit.recovery() * 3 / 4 && !is_excused)
+        // The story of a deploy or a failover has no disturbed request, so it shows the first that has failed afterwards.
+        let mut later = flow.passes.iter().filter(|pass| pass.sent[0].start > calm_since && pass.failure.is_some());
+        let first = later.next().filter(|_| !run.listing.operations.steps.is_empty());
+        let item = first.map(|pass| Item {
+            request: Some((flow.client, pass.sent[pass.acknowledged()].clone())),
+            ..Item::default()
+        });
+        Anomaly { item, ..Anomaly::new(defect, what) }
+            .listed_unless(is_stuck && lasted >= audit.recovery() * 3 / 4 && !is_excused)
     })
 }

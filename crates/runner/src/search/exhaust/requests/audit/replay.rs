@@ -27,6 +27,7 @@ pub(in crate::search::exhaust::requests) struct Replays {
 
 impl Replays {
     /// Returns the run that follows a schedule, with the settings of the `undisturbed` one; `None` if a step fails in it.
+    /// Only a varied one gets the new release that these settings ask for.
     pub(super) fn reference(
         &self,
         runner: &Runner<'_>,
@@ -35,6 +36,7 @@ impl Replays {
     ) -> Option<Arc<Reference>> {
         let mut config = SimConfig { choices: plain(), ..undisturbed.clone() };
         config.search.schedule = Some(schedule.clone().into());
+        config.search.starts_new_release &= schedule.is_varied;
         if schedule.is_varied {
             config = varied(&config);
         }

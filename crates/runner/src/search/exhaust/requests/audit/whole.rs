@@ -52,7 +52,11 @@ impl Judge {
     pub(super) fn baseline(&self, runner: &Runner<'_>, config: &SimConfig, usual: &Usual) -> Option<Arc<Baseline>> {
         let state = usual.state.as_ref().filter(|state| !state.is_empty())?;
         let learn = || {
-            let with = |search: SearchOptions| run_plainly(runner, &SimConfig { search, ..config.clone() });
+            // Only the varied run gets the new release that the settings ask for.
+            let with = |search: SearchOptions| {
+                let search = SearchOptions { starts_new_release: false, ..search };
+                run_plainly(runner, &SimConfig { search, ..config.clone() })
+            };
             let mut started = with(SearchOptions { ends_after: Some(StartKind::Startup), ..config.search.clone() });
             let mut dumps = started.listing.remains.take().map_or_else(Dumps::new, |remains| remains.dumps);
             dumps.values_mut().flatten().for_each(|data| data.schema.clear());

@@ -13,10 +13,11 @@ mod verdict;
 mod workload;
 
 use std::cell::LazyCell;
+use std::sync::Arc;
 use std::time::Instant;
 
 use super::causes::replay_line;
-use super::distinct::{Moment, Requests, describe};
+use super::distinct::{Moment, Request, Requests, describe};
 use super::disturbances::{add_fault, planned};
 use super::focus::Focus;
 use super::references::run_plainly;
@@ -36,7 +37,7 @@ use tumult_base::{OrderBy, Time, VecSet, counted};
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Observations;
 use tumult_scenario::fault::{PlannedFault, What};
-use tumult_scenario::races::{Hold, Order, Script, Staging};
+use tumult_scenario::races::{Hold, Order, Party, Script, Staging, Work};
 use tumult_scenario::requests::{Exchange, Listing};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 use units::Origin;
@@ -63,6 +64,33 @@ impl Race {
         config.search.staging.as_mut().expect("requests take turns").script = Ok(self.script.clone());
         config
     }
+
+    /// Returns it as a case of `auto`. It belongs to the `run` with these settings, in which the requests of a `survey` take turns.
+    fn case(&self, survey: &Survey<'_>, (config, run): (&SimConfig, &RunOutcome), aim: Option<Aim>) -> Case {
+        let (work, pair) = (held_work(survey, run, &self.script), self.script.describe_pair());
+        // Each write that may overwrite is another way to lose an update.
+        let likeness = format!("{pair} {:?}", (self.chance == Chance::Overwrite).then(|| self.script.hold()));
+        Case::new(Part::Races, work, format!("{pair} overlap"), self.config(config, run.executables.ready_at))
+            .ranked_by(aim, likeness)
+    }
+}
+
+/// Repeats the run of a survey with its requests in turns. Returns its settings, the run, and the requests that cannot be copied.
+fn in_turns(runner: &Runner<'_>, survey: &Survey<'_>) -> Option<(SimConfig, Arc<RunOutcome>, Vec<String>)> {
+    let Listing { exchanges, observations: Observations { flows, .. }, .. } = &survey.run.listing;
+    // Without a call, there is nothing to hold. Any other client than that of a flow may contain a service.
+    if exchanges.iter().all(|it| flows.iter().any(|flow| flow.client == it.sender)) {
+        return None;
+    }
+    // The serial orders take the place of the undisturbed run.
+    let mut config = survey.config.clone();
+    (config.search.audit, config.search.timing) = (None, None);
+    // The audit of an undisturbed run adds no request to recorded flows.
+    let (config, gaps) = if flows.is_empty() { take_turns(runner, &config) } else { take_turns_of(survey.run, config) };
+    let known = &runner.judge.as_ref().expect("a search has a judge").races;
+    known.remember_turns(&config);
+    let first = known.survey(runner, &config);
+    Some((config, first, gaps))
 }
 
 impl Search {
@@ -77,20 +105,7 @@ impl Search {
 
     /// Returns the cases that `auto` takes from this search.
     pub(in crate::search::exhaust) fn race_cases(&self, runner: &Runner<'_>, survey: &Survey<'_>) -> Vec<Case> {
-        let Listing { exchanges, observations: Observations { flows, .. }, .. } = &survey.run.listing;
-        // Without a call, there is nothing to hold. Any other client than that of a flow may contain a service.
-        if exchanges.iter().all(|it| flows.iter().any(|flow| flow.client == it.sender)) {
-            return vec![];
-        }
-        // The serial orders take the place of the undisturbed run.
-        let mut config = survey.config.clone();
-        config.search.audit = None;
-        // The audit of an undisturbed run adds no request to recorded flows.
-        let (config, gaps) =
-            if flows.is_empty() { take_turns(runner, &config) } else { take_turns_of(survey.run, config) };
-        let known = &runner.judge.as_ref().expect("a search has a judge").races;
-        known.remember_turns(&config);
-        let first = known.survey(runner, &config);
+        let Some((config, first, gaps)) = in_turns(runner, survey) else { return vec![] };
         if let Some(failure) = &first.failure {
             let why = || {
                 format!("no race was tried, because the run fails if its requests take turns: {}", headline(failure))
@@ -98,18 +113,33 @@ impl Search {
             self.state.ledger().miss(Obligation::Comparison, "races", &why);
             return vec![];
         }
-        let case = |race: Race| {
-            let work = held_work(survey, &first, &race.script);
-            let aim = race.basic.map(|fault| Aim { fault, data: held_data(&first, &race.script) });
-            let config = race.config(&config, first.executables.ready_at);
-            let pair = race.script.describe_pair();
-            // Each write that may overwrite is another way to lose an update.
-            let likeness = format!("{pair} {:?}", (race.chance == Chance::Overwrite).then(|| race.script.hold()));
-            Case::new(Part::Races, work, format!("{pair} overlap"), config).ranked_by(aim, likeness)
-        };
         let mut races = self.survey_races(&first, &gaps);
+        // The replication between ready-made servers is not under test.
+        let dependencies = &survey.run.listing.observations.dependencies;
+        let is_theirs =
+            |party: &Party| matches!(party.work, Work::Background(process) if dependencies.contains(&process));
+        races.retain(|race| !race.script.parties.iter().any(is_theirs));
         races.order_by(|race| (race.script.is_in_startup, !race.script.is_symmetric(), race.chance));
-        races.into_iter().map(case).collect()
+        let aim = |race: &Race| race.basic.map(|fault| Aim { fault, data: held_data(&first, &race.script) });
+        races.iter().map(|race| race.case(survey, (&config, &first), aim(race))).collect()
+    }
+
+    /// Returns a race with its own copy at each of the `chosen` calls. They all belong to the first pass.
+    pub(super) fn races_at(
+        &self,
+        runner: &Runner<'_>,
+        survey: &Survey<'_>,
+        chosen: &dyn Fn(&Request<'_>) -> bool,
+    ) -> Vec<Case> {
+        let Some((config, first, _)) = in_turns(runner, survey).filter(|(_, first, _)| first.failure.is_none()) else {
+            return vec![];
+        };
+        let calls: VecSet<usize> =
+            Requests::of(&first).all.iter().filter(|call| chosen(call)).map(|call| call.index).collect();
+        let races = races_of(&Workload::of(&first), &Focus::of(self, &first));
+        let aim = |race: &Race| Aim { fault: BasicFault::Copy, data: [race.script.hold().0.to_string()].into() };
+        let wanted = races.iter().filter(|race| race.script.is_symmetric() && calls.contains(&race.script.hold().0));
+        wanted.map(|race| race.case(survey, (&config, &first), Some(aim(race)))).collect()
     }
 
     /// Tries each race of each pair.

@@ -1,0 +1,121 @@
+//! The deploys, shutdowns, failovers and recoveries of `search = "auto"`, with real servers and `operations.py`.
+
+use std::fs;
+use std::process::Command;
+
+use crate::auto::{FAIL_FAST, findings, search};
+use crate::{Ran, changed, folder_with, run, run_in};
+
+const SCRIPT: &str = include_str!("operations.py");
+const DEPLOY: (&str, &str) = ("TUMULT_FOCUS", "deploy");
+
+fn file(options: &str, server: &str) -> String {
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/operations.py");
+    format!(
+        "title = 'notes'\nseeds = 1\nphases.during = '4s'\n\
+         servers = [{{ name = 'db', kind = 'redis', options = {{ appendonly = 'yes', appendfsync = 'always' }}{server} }}]\n\
+         [[machines]]\nname = 'web'\ncommand = 'python3 -S app.py {options}'\nfiles.'/app.py' = '{source}'\n\
+         ready.port = 8000\nrestart = 'always'\n\
+         [[workload]]\nname = 'user'\nevery = '1s'\n\
+         request = [{{ http = 'http://web:8000/{{n}}', method = 'PUT' }}, {{ http = 'http://web:8000/{{n}}' }}]\n"
+    )
+}
+
+/// Returns the conditions of the findings that begin with a text.
+fn conditions(ran: &Ran, start: &str) -> Vec<String> {
+    let list = findings(ran)["list"].as_array().expect(&ran.report).clone();
+    let wanted = list.iter().filter(|finding| finding["sentence"].as_str().unwrap().starts_with(start));
+    wanted.map(|finding| finding["condition"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn writes_must_resume_after_each_kind_of_failover() {
+    let outages = |options| {
+        let ran = search(&file(options, ", replicas = 1"), &[("TUMULT_FOCUS", "SET")]);
+        assert!(findings(&ran)["coverage"].to_string().contains("failover db silent"), "{}", ran.report);
+        conditions(&ran, "NO_RECOVERY")
+    };
+    assert_eq!(outages(""), [""; 0]);
+    let found = outages("sticky");
+    assert!(matches!(&found[..], [only] if only.starts_with("db fails over and becomes read-only")), "{found:?}");
+}
+
+#[test]
+fn failover_promotes_the_real_standby_of_postgres() {
+    let text = |fault: &str| {
+        format!(
+            "title = 'failover'\nseeds = 1\nfaults = ['at 1s failover db {fault}']\nphases = {{ warmup = '0s', baseline = '3s', during = '2s' }}\n\
+             servers = [{{ name = 'db', kind = 'postgres', standby = 'synchronous', sql = 'CREATE TABLE t (n int)' }}]\n\
+             [[workload]]\nname = 'user'\nevery = '1s'\nrequest.sql = 'INSERT INTO t VALUES ({{n}})'\n\
+             verify = {{ sql = 'SELECT count(*) FROM t WHERE n = {{n}}', expect = '1' }}\n\
+             [[hypotheses]]\ntitle = 'writes resume'\nof = 'user'\nmin = 1\nwhen = ['after']\n"
+        )
+    };
+    for fate in ["refuses", "silent", "read-only"] {
+        assert!(run("failover.toml", text(fate), &[]).journal(0).faults[0].met);
+    }
+    let throughout =
+        changed(&changed(&text("read-only"), "['after']", "['during']"), "min = 1", "min = 0.01\nover = '3s'");
+    run("failover.toml", throughout, &[]).assert_fails_with(&["writes resume"]);
+    let alone = changed(&text("refuses"), "standby = 'synchronous', ", "");
+    run("failover.toml", alone, &[])
+        .assert_fails_with(&["was skipped: it needs a preset of PostgreSQL with a standby"]);
+}
+
+#[test]
+fn all_processes_of_a_machine_get_the_signal_in_one_case() {
+    let ran = search(&file("abrupt leases", ""), &[("TUMULT_FOCUS", "PUT"), FAIL_FAST]);
+    ran.assert_finding("UNCLEAN_STOP web drops a request", "all processes of web shut down");
+}
+
+#[test]
+fn takeover_of_abandoned_work_races_with_its_copy() {
+    let races = |options| {
+        let ran = search(&format!("spare = ['db']\n{}", file(options, "")), &[]);
+        let all = conditions(&ran, "DUPLICATED");
+        all.iter()
+            .any(|condition| condition.starts_with("web is down for 65 s, and then") && condition.ends_with("overlap"))
+    };
+    assert_eq!(["leases careless", "leases"].map(races), [true, false]);
+}
+
+#[test]
+fn interrupted_migration_must_be_able_to_run_again() {
+    let text = |flags: &str, clause: &str| {
+        let steps = ["a", "b"].map(|column| format!("-c \"ALTER TABLE t ADD {clause} {column} int\"")).join(" ");
+        format!(
+            "title = 'notes'\nservers = [{{ name = 'db', kind = 'postgres', sql = 'CREATE TABLE t (n int)' }}]\n\
+             [[machines]]\nname = 'migrate'\none_off = true\ncommand = 'true'\n\
+             upgrade = 'psql -h db -U postgres -v ON_ERROR_STOP=1 {flags} {steps}'\n\
+             [[workload]]\nname = 'user'\nevery = '1s'\nrequest.sql = 'INSERT INTO t VALUES ({{n}})'\n"
+        )
+    };
+    search(&text("", ""), &[DEPLOY, FAIL_FAST])
+        .assert_finding("NO_RECOVERY migrate cannot start again", "already exists");
+    search(&text("-1", "IF NOT EXISTS"), &[DEPLOY]).assert_finding("", "");
+}
+
+#[test]
+fn working_tree_is_deployed_over_a_revision() {
+    let text = changed(&file("", ""), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/operations.py"), "built.py");
+    let folder =
+        folder_with("revision.toml", format!("deploy = {{ from = 'HEAD', build = 'cp app.py built.py' }}\n{text}"));
+    fs::write(folder.join("app.py"), SCRIPT).unwrap();
+    for arguments in ["init --quiet", "add .", "-c user.name=a -c user.email=a@b commit --quiet --message=first"] {
+        assert!(Command::new("git").current_dir(&folder).args(arguments.split(' ')).status().unwrap().success());
+    }
+    let deploy = |script: String, variable: (&str, &str)| {
+        fs::write(folder.join("built.py"), script).unwrap();
+        run_in(folder.clone(), "revision.toml", &[variable, FAIL_FAST])
+    };
+    let renamed = changed(SCRIPT, r#"PREFIX = "note""#, r#"PREFIX = "memo""#);
+    let found = deploy(renamed.clone(), DEPLOY);
+    found.assert_finding("LOST_EFFECT", "web starts its new release");
+    let token = findings(&found)["list"][0]["token"].take();
+    deploy(renamed, ("TUMULT_REPLAY", token.as_str().unwrap())).assert_finding("LOST_EFFECT", "");
+    deploy(changed(SCRIPT, "Keeps notes", "Stores notes"), DEPLOY).assert_finding("", "");
+
+    fs::write(folder.join("revision.toml"), format!("deploy.from = 'mian'\n{text}")).unwrap();
+    let unknown = deploy(SCRIPT.into(), DEPLOY);
+    assert!(unknown.code == 2 && unknown.report.contains("git knows no revision `mian`"), "{}", unknown.report);
+}
