@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Follows the guides for deployments: runs the commands of docs/deployment.md, docs/beyond-auto.md and docs/auto.md, and
-# compares their output with the pages. The test `containers` searches the shop's Compose file.
+# Follows the guides for deployments: runs the commands of docs/deployment.md, docs/beyond-auto.md, docs/deploys.md and
+# docs/auto.md, and compares their output with the pages. The test `containers` searches the shop's Compose file.
 #
 # Requires postgres and python3 in PATH, and the command `tumult` in target/debug.
 set -euo pipefail
@@ -69,6 +69,14 @@ page=deployment.md
 run 4 0
 shows 3
 tumult run shop.toml --seeds 2 --strict >"$output" 2>&1
+
+page=deploys.md
+{ block toml 1 && cat programs.toml; } >with-deploy
+mv with-deploy programs.toml
+git config user.name reader
+git config user.email reader@localhost
+run 1 1
+shows 1
 
 page=auto.md
 cp "$root/crates/tumult-simulator/tests/files/notes.py" .
