@@ -118,6 +118,9 @@ pub(super) fn contrast(subject: &str, Difference { expected, actual, identity, .
     let row = Some(listed(identity)).filter(|row| !row.is_empty()).map_or_default(|row| format!(" for ({row})"));
     let item = |fields: &str| if fields.is_empty() { "an item".into() } else { format!("({fields})") };
     match [expected, actual].map(|row| row.as_ref().map(listed)) {
+        [Some(expected), Some(actual)] if actual.is_empty() && expected.is_empty() => {
+            format!("{subject} has an item whose generated values have another form{row}")
+        }
         [Some(expected), Some(actual)] if actual.is_empty() => {
             format!("{subject} has an item without ({expected}){row}")
         }
