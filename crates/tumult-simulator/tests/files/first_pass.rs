@@ -28,7 +28,7 @@ fn first_pass(ran: &Ran, part: &str, work: &str) -> u64 {
 fn each_write_gets_each_basic_fault_once() {
     let ran = search(&notes(""), &BRIEFLY);
     let of = |work| ["requests", "crash-points", "operations"].map(|part| first_pass(&ran, part, work));
-    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 4, 0], [3, 4, 0], [0; 3]], "{}", findings(&ran));
+    assert_eq!([of("POST "), of("PUT "), of("GET ")], [[3, 4, 1], [3, 4, 1], [0, 0, 1]], "{}", findings(&ran));
 
     let share = |shard| search(&notes(""), &[&BRIEFLY[..], &[("TUMULT_SHARD", shard)]].concat());
     let shares = ["1/2", "2/2"].map(|shard| cases(&share(shard), "planned"));

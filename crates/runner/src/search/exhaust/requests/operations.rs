@@ -13,6 +13,8 @@ use tumult_scenario::fault::{Condition, OldPrimary, What};
 
 /// A pause of a machine has a middle worth aiming at if it lasts this long.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
+/// The time after which a worker has begun its job. A later signal may let it finish by chance.
+const JOB_BEGUN: Duration = Duration::from_millis(100);
 /// The time for which a connection is busy before a shutdown.
 const BUSY_FOR: Duration = Duration::from_millis(600);
 
@@ -154,7 +156,7 @@ impl Finder<'_> {
             data.extend(request.write.clone()?);
             let reply = request.exchange.ended();
             let next = all[request.index..].iter().find(|other| other.sender == machine && other.sent > reply);
-            delay = next.and_then(|next| middle_of(next.sent - reply));
+            delay = next.and_then(|next| middle_of(next.sent - reply)).map(|middle| middle.min(JOB_BEGUN));
         }
         let condition = self.requests.delayed_condition(request, Moment::Reply, delay);
         Some(Occasion { machine, words, condition, data: Some(data) })
