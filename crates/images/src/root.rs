@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use tumult_executables::real_files::{is_executable, note_use};
@@ -67,6 +68,8 @@ pub struct Root {
     mounts: Vec<Mount>,
     /// The working directory, without links. It exists even if the image lacks it.
     directory: String,
+    /// The container that it has replaced, whose image has filled their common volumes.
+    former: Option<Rc<Self>>,
 }
 
 impl Root {
@@ -84,7 +87,32 @@ impl Root {
             };
             all.push(Mount { target: image.resolve(&target), content, is_read_only });
         }
-        Self { image: Arc::clone(image), mounts: all, directory: image.resolve(directory) }
+        Self { image: Arc::clone(image), mounts: all, directory: image.resolve(directory), former: None }
+    }
+
+    /// Makes this the file system of a container that replaces the `former` one.
+    #[must_use]
+    pub fn replacing(self, former: &Rc<Self>) -> Self {
+        Self { former: Some(Rc::clone(former)), ..self }
+    }
+
+    /// Returns the image.
+    pub const fn image(&self) -> &Arc<Image> {
+        &self.image
+    }
+
+    /// Returns the paths of the volumes and bind mounts that the former container has had too.
+    pub fn inherited_mounts(&self) -> impl Iterator<Item = &str> {
+        let is_lasting = |mount: &&Mount| mount.target != "/" && !mount.content.is_temporary();
+        let former = self.former.iter().flat_map(|former| &former.mounts);
+        let is_common = move |mount: &&Mount| former.clone().any(|other| other.target == mount.target);
+        self.mounts.iter().filter(is_lasting).filter(is_common).map(|mount| &*mount.target)
+    }
+
+    /// Returns the image that has the first content of a mount.
+    fn image_of(&self, mount: &Mount) -> &Image {
+        let former = self.former.as_ref().filter(|_| self.inherited_mounts().any(|target| target == mount.target));
+        former.map_or(&self.image, |former| &former.image)
     }
 
     /// Returns the innermost mount of a path, and the rest of the path.
@@ -141,7 +169,12 @@ impl Source for Root {
         let (mount, rest) = self.mount_of(path);
         let found = match &mount.content {
             Mounted::Image if GENERATED_FILES.contains(&path) => None,
-            Mounted::Image => self.image.tree.entry(path),
+            Mounted::Image => {
+                // Each image numbers its linked files by itself.
+                let (image, entry) = (self.image_of(mount), self.image_of(mount).tree.entry(path));
+                let is_own = std::ptr::eq(image, &*self.image);
+                entry.map(|entry| Imported { hard_links: entry.hard_links.filter(|_| is_own), ..entry })
+            }
             Mounted::Real(real) => real_entry(&joined(real, rest)),
             Mounted::Empty | Mounted::Temporary(_) => None,
         };
@@ -160,7 +193,7 @@ impl Source for Root {
         let mut names: BTreeSet<String> = fixed.filter(|name| !name.is_empty()).map(str::to_owned).collect();
         let (mount, rest) = self.mount_of(path);
         match &mount.content {
-            Mounted::Image => names.extend(self.image.tree.names(path).map(str::to_owned)),
+            Mounted::Image => names.extend(self.image_of(mount).tree.names(path).map(str::to_owned)),
             Mounted::Real(real) => {
                 let entries = joined(real, rest).read_dir().into_iter().flatten().flatten();
                 names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
@@ -173,7 +206,7 @@ impl Source for Root {
     fn real_path(&self, path: &str) -> String {
         match self.mount_of(path) {
             (Mount { content: Mounted::Real(real), .. }, rest) => joined(real, rest).display().to_string(),
-            _ => self.image.real_path(path).expect("only a regular file has bytes"),
+            (mount, _) => self.image_of(mount).real_path(path).expect("only a regular file has bytes"),
         }
     }
 }

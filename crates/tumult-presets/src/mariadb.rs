@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use tumult_scenario::process::command;
+use tumult_scenario::process::{Command, command};
 use tumult_scenario::sim::Sim;
 
 use crate::installation::Package;
@@ -145,8 +145,7 @@ impl MariaDb {
         for (migration, statements) in &self.preparation.later {
             let words: Vec<_> = flags.iter().map(shell_word).collect();
             let start = format!("{} {} {IN_BACKGROUND}", shell_word(&executable), words.join(" "));
-            let url = format!("mysql://root@127.0.0.1:3306/{}", url_part(database));
-            server = server.prepare(migration.step(shell.clone(), &start, "kill $!; wait $!", &url));
+            server = server.prepare(migration.step(shell.clone(), &start, "kill $!; wait $!", &self.url("127.0.0.1")));
             if !statements.is_empty() {
                 server = server.prepare(bootstrap(&[format!("USE {quoted}")], statements));
             }
@@ -157,5 +156,17 @@ impl MariaDb {
             crate::dump::mariadb(at, scope, ["root", ""])
         });
         Servers::new(vec![node])
+    }
+
+    /// Returns the last command of [`migrate`](Self::migrate), as another machine runs it against the running server.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn remote_migration(&self) -> Option<Command> {
+        let (migration, _) = self.preparation.later.last()?;
+        Some(migration.step(command("/bin/sh"), "", "", &self.url(&self.name)))
+    }
+
+    fn url(&self, host: &str) -> String {
+        format!("mysql://root@{host}:3306/{}", url_part(self.database.as_deref().unwrap_or("test")))
     }
 }

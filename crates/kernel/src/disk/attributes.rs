@@ -141,7 +141,7 @@ impl Memory {
         }
     }
 
-    fn sync_disk(&mut self) {
+    pub(super) fn sync_disk(&mut self) {
         for node in self.nodes.iter_mut().flatten() {
             if let Kind::File(content) = &mut node.kind {
                 content.sync();

@@ -58,6 +58,17 @@ impl Disk {
         }
     }
 
+    /// Syncs the disk, and discards all but the `kept` paths, which have no links. The other names are then imported again, so
+    /// the source may change.
+    pub fn discard_all_but(&mut self, kept: &[String]) {
+        let memory = self.device().below_mut();
+        memory.sync_disk();
+        for (id, awaited) in std::mem::take(&mut memory.awaited_links).into_values() {
+            memory.change(id, |node| node.links -= awaited);
+        }
+        memory.discard_below(Memory::ROOT, "", kept);
+    }
+
     /// Imports the names of a path, and those to which its symbolic links lead.
     pub fn import_path(&mut self, path: &str, source: &dyn Source) {
         let (memory, mut path) = (self.device().below_mut(), path.to_owned());
@@ -144,6 +155,22 @@ impl Memory {
             })
         };
         origin.path.trim_end_matches('/') == path && !origin.known.iter().any(|name| hides_source(name))
+    }
+
+    fn discard_below(&mut self, dir: NodeId, path: &str, kept: &[String]) {
+        self.at_mut(dir).origin.iter_mut().for_each(|origin| origin.known.clear());
+        let Kind::Dir(Dir { entries, .. }) = &self.at(dir).kind else { return };
+        for (name, id) in entries.clone() {
+            let path = format!("{path}/{name}");
+            if kept.contains(&path) {
+                continue;
+            }
+            self.discard_below(id, &path, kept);
+            if !kept.iter().any(|kept| kept.strip_prefix(&path).is_some_and(|rest| rest.starts_with('/'))) {
+                self.set(&(dir, name), None);
+                self.change(id, |node| node.links -= 1);
+            }
+        }
     }
 
     fn set_origin(&mut self, id: NodeId, path: String) {

@@ -37,9 +37,9 @@ pub(super) struct Startup {
     pub(super) remains: Option<remains::DataAfterStart>,
     /// The processes that are ready once they listen on a port.
     pub(super) listeners: Vec<Process>,
-    /// The container image of each process that has one.
+    /// The first container of each process that has an image.
     #[cfg(feature = "images")]
-    pub(super) images: VecMap<Process, std::sync::Arc<tumult_images::Image>>,
+    pub(super) images: VecMap<Process, super::images::Installation>,
 }
 
 impl Sim {

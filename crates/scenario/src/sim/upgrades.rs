@@ -16,6 +16,7 @@ impl Sim {
     ///
     /// The search `auto` then [deploys](crate::fault::Fault::deploy) it. Its files are put on the disk now; one that the old
     /// release has too is replaced whenever the release changes. The readiness conditions of the old release apply to both.
+    /// With another image, the process gets a new container, which keeps only its volumes and the copied files.
     ///
     /// ```
     /// use std::time::Duration;
@@ -41,11 +42,15 @@ impl Sim {
             "failed to declare a new release of `{}`: an upgrade keeps the disk; remove `prepare`",
             self.name(process)
         );
+        let files = self.add_files_of_release(process, function.files());
         #[cfg(feature = "images")]
-        self.assert_same_image(process, function.as_command());
-        let replaced = self.add_files_of_release(process, function.files());
+        let containers = self.containers_of(process, function.as_command());
         let factory = self.factory(process, function, error_of_any);
-        self.add_release(process, factory, replaced);
+        self.add_release(process, factory, move |release| {
+            #[cfg(feature = "images")]
+            containers.iter().for_each(|containers| containers.replace(process, release as usize));
+            runtime::with(|world| copy_all(world, process, &files[release as usize]));
+        });
     }
 
     /// Copies the files that only the new release has. Returns those that differ, as the old and as the new release have them.
@@ -65,8 +70,9 @@ impl Sim {
         [old_files, new_files]
     }
 
+    /// Lets a process start with its current release. After a change, it first `install`s that.
     #[track_caller]
-    fn add_release(&self, process: Process, new: Factory, files: [Vec<InitialFile>; 2]) {
+    fn add_release(&self, process: Process, new: Factory, install: impl Fn(Release) + 'static) {
         let first = if self.config.search.starts_new_release { Release::New } else { Release::Old };
         let former = self.run.world.borrow_mut().processes.get_mut(process).release.replace(first);
         assert!(former.is_none(), "failed to declare a new release of `{}`: it has one already", self.name(process));
@@ -75,7 +81,7 @@ impl Sim {
         *factory = Some(Rc::new(move || {
             let release = runtime::with(|world| world.processes.get(process).release).unwrap_or(Release::Old);
             if on_disk.replace(release) != release {
-                runtime::with(|world| copy_all(world, process, &files[release as usize]));
+                install(release);
             }
             if release == Release::New { new() } else { old() }
         }));

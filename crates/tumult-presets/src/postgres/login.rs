@@ -37,15 +37,15 @@ impl Login {
         format!(r"\connect {} {}", quoted(&self.database), quoted(&self.user))
     }
 
-    /// Returns the URL for a client on the machine of the server.
-    pub(super) fn local_url(&self) -> String {
+    /// Returns the URL of the server at `host`.
+    pub(super) fn url(&self, host: &str) -> String {
         let password = self.password.as_ref().map_or_default(|it| format!(":{}", url_part(it)));
-        format!("postgresql://{}{password}@localhost:5432/{}", url_part(&self.user), url_part(&self.database))
+        format!("postgresql://{}{password}@{host}:5432/{}", url_part(&self.user), url_part(&self.database))
     }
 
-    /// Returns libpq's variables for the same client. Go's driver demands TLS unless `PGSSLMODE` is set.
-    pub(super) fn local_variables(&self) -> impl Iterator<Item = (&str, &str)> {
-        let place = [("PGHOST", "localhost"), ("PGPORT", "5432"), ("PGSSLMODE", "disable")];
+    /// Returns libpq's variables for the same. Go's driver demands TLS unless `PGSSLMODE` is set.
+    pub(super) fn variables<'a>(&'a self, host: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let place = [("PGHOST", host), ("PGPORT", "5432"), ("PGSSLMODE", "disable")];
         let names = [("PGUSER", &*self.user), ("PGDATABASE", &*self.database)];
         place.into_iter().chain(names).chain(self.password.as_deref().map(|it| ("PGPASSWORD", it)))
     }

@@ -239,12 +239,46 @@ impl Postgres {
         Servers::new(nodes)
     }
 
+    /// Returns the names and the scripts of the migrations at `new` that `old` lacks.
+    ///
+    /// # Errors
+    /// Returns a message for the user if a file is unreadable, or differs between the two.
+    #[doc(hidden)]
+    pub fn pending_migrations(old: &Path, new: &Path) -> Result<Vec<(String, Vec<u8>)>, String> {
+        migrations::pending(old, new)
+    }
+
+    /// Returns the command with which another machine migrates the running server: it runs the `pending` scripts once, and then
+    /// the last command of [`migrate`](Self::migrate).
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn remote_migration(&self, pending: &[(String, Vec<u8>)]) -> Command {
+        let tools = self.real_executable().with_file_name("");
+        let mut shell = command("/bin/sh").read_only(tools.join("..")).envs(self.login.variables(&self.name));
+        let mut psql = format!("{} --no-psqlrc --quiet --set=ON_ERROR_STOP=1", shell_word(tools.join("psql")));
+        for (name, script) in pending {
+            let path = format!("/tmp/migrations/{name}");
+            psql = format!("{psql} --file {}", shell_word(&path));
+            shell = shell.file_with(path, script.clone());
+        }
+        let once = format!("if [ -d /tmp/migrations ] && [ ! -e /tmp/migrated ]; then {psql}; : >/tmp/migrated; fi");
+        match self.preparation.later.last() {
+            Some((migration, _)) => migration.step(shell, &once, "", &self.login.url(&self.name)),
+            None => shell.args(["-ec", &once]),
+        }
+    }
+
+    /// The tools and the shared files are beside the executable itself, and not beside a link to it.
+    #[track_caller]
+    fn real_executable(&self) -> PathBuf {
+        let found = PACKAGE.find(self.executable.as_deref());
+        found.canonicalize().unwrap_or(found)
+    }
+
     /// Returns the command of a server whose disk has the configuration and the results of the migrations.
     #[track_caller]
     fn prepared_server(&self) -> Command {
-        // The tools and the shared files are beside the executable itself, and not beside a link to it.
-        let found = PACKAGE.find(self.executable.as_deref());
-        let executable = found.canonicalize().unwrap_or(found);
+        let executable = self.real_executable();
         let tools = executable.with_file_name("");
         let run = |program: PathBuf| command(program).env("PGDATA", "/data");
 
@@ -266,8 +300,9 @@ impl Postgres {
         }
         for (migration, sql) in &self.preparation.later {
             let pg_ctl = |action| format!("{} {action} --silent --wait", shell_word(tools.join("pg_ctl")));
-            let client = shell.clone().envs(self.login.local_variables());
-            server = server.prepare(migration.step(client, &pg_ctl("start"), &pg_ctl("stop"), &self.login.local_url()));
+            let client = shell.clone().envs(self.login.variables("localhost"));
+            server =
+                server.prepare(migration.step(client, &pg_ctl("start"), &pg_ctl("stop"), &self.login.url("localhost")));
             if !sql.is_empty() {
                 let sql = [&[Migration::Text(self.login.connect())], &sql[..]].concat();
                 server = server.prepare(migrations::step(shell.clone(), &tools, &sql));

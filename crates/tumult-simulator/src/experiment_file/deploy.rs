@@ -7,11 +7,15 @@ use std::process::{Command, Stdio};
 
 use serde::Deserialize;
 use tumult_runner::text::shell_words;
+use tumult_scenario::sim::SimInternals as _;
+use tumult_servers::Postgres;
+use tumult_sim::{Sim, process};
 
 use super::check::require;
 use super::definition::{Definition, Machine, keyed};
 use super::problem::Problem;
 use super::real_files;
+use super::servers::Server;
 use super::values::Words;
 use crate::programs::cargo;
 
@@ -56,10 +60,10 @@ pub(crate) struct NewFiles {
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     let Deploy { from, build, .. } = &definition.deploy;
     require(from.is_some() || build.is_none(), "deploy.build", "it builds a revision; add `from`")?;
-    let upgraded = definition.machines.iter().find(|machine| machine.upgrade.is_some() && from.is_some());
+    let upgraded = definition.machines.iter().find(|machine| machine.new_command().is_some() && from.is_some());
     upgraded.map_or(Ok(()), |machine| {
         Err(Problem::at(
-            format!("{}.upgrade", machine.key),
+            format!("{}.{}", machine.key, if machine.upgrade.is_some() { "upgrade" } else { "upgrade_image" }),
             "`deploy.from` names the two releases; remove one of these keys",
         ))
     })
@@ -87,12 +91,12 @@ pub(super) fn resolve(definition: &mut Definition, current: Definition, folder: 
         problem.with_advice("the revision has only committed files, so `deploy.build` must create any other")
     })?;
 
-    for ((key, old), new) in keyed("servers", &definition.servers).zip(&current.servers) {
-        let is_same = old.migrate.is_none()
-            && old.migrations.iter().zip(&new.migrations).all(|(old, new)| have_same_contents(old, new));
-        let reason =
-            "a server is prepared only once, but its migrations may have changed; run them in a machine with `one_off`";
-        require(is_same, key, reason)?;
+    for ((key, old), mut new) in keyed("servers", &mut definition.servers).zip(current.servers) {
+        if let Some((applied, all)) = old.migrations.as_ref().zip(new.migrations.as_ref()) {
+            new.pending = Postgres::pending_migrations(applied.as_ref(), all.as_ref())
+                .map_err(|why| Problem::at(format!("{key}.migrations"), why))?;
+        }
+        old.new_release = (new.migrate.is_some() || !new.pending.is_empty()).then(|| Box::new(new));
     }
     for (old, new) in definition.machines.iter_mut().zip(current.machines) {
         let is_spared = old.name.0.iter().any(|name| definition.spare.0.contains(name));
@@ -108,11 +112,18 @@ pub(super) fn resolve(definition: &mut Definition, current: Definition, folder: 
     require(has_release, "deploy.from", "no machine has a path in the repository; use one in its `command` or `files`")
 }
 
-fn have_same_contents(one: &str, other: &str) -> bool {
-    git(Path::new("/"))
-        .args(["diff", "--no-index", "--quiet", "--", one, other])
-        .status()
-        .is_ok_and(|status| status.success())
+/// Declares the machine that migrates a server in a deploy, if the working tree may have new migrations.
+pub(super) fn declare_migration(sim: &mut Sim, server: &Server) {
+    let Some(new) = &server.new_release else { return };
+    let Some(command) = new.remote_migration() else { return };
+    let machine = sim.process(&format!("{}-migration", server.name), process::command("/bin/sh").args(["-c", ":"]));
+    sim.new_release(machine, command);
+    sim.ready_on_finish(machine);
+    sim.start_after(machine, [sim.process_named(&server.name)]);
+    // Only the project's own tool keeps a history, and so can be interrupted.
+    if !new.pending.is_empty() {
+        sim.audit_state().dependencies.extend([machine]);
+    }
 }
 
 /// A copy of a commit among the artifacts. It stays, so that each commit is built once.

@@ -28,6 +28,9 @@ pub(super) fn complete(definition: &mut Definition, folder: &Path) -> Result<(),
         let image = machine.image.as_deref().map(open_image).transpose();
         let image = image.map_err(|why| Problem::at(format!("{}.image", machine.key), why))?;
         image.iter().try_for_each(|image| check(machine, image))?;
+        machine.upgrade_image = machine.upgrade_image.as_ref().map(|reference| absolute_reference(reference, folder));
+        let new = machine.upgrade_image.as_deref().map(open_image).transpose();
+        new.map_err(|why| Problem::at(format!("{}.upgrade_image", machine.key), why))?;
         machine.login = databases::login_of(machine, image.as_deref())?;
         let is_used = machine.reuse_first_start.is_none() || databases::initialises_itself(machine);
         let reason = "only a PostgreSQL or MariaDB that is recognised in an image has this setting; remove it";

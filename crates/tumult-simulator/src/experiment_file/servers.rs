@@ -12,6 +12,7 @@ use tumult_scenario::sim::SimInternals as _;
 use tumult_servers::workloads::Protocol;
 use tumult_servers::{Etcd, MariaDb, Nats, Postgres, Redis, Replication, Servers};
 use tumult_sim::Sim;
+use tumult_sim::process::Command;
 
 use super::check::require;
 use super::login::Login;
@@ -55,6 +56,12 @@ pub(super) struct Server {
     /// The variables that give it the scheme and the parameters of a `--server` URL.
     #[serde(skip)]
     pub(super) migrate_env: Vec<(&'static str, String)>,
+    /// The same server in the working tree, if this one is that of `deploy.from`, and a deploy migrates it.
+    #[serde(skip)]
+    pub(super) new_release: Option<Box<Self>>,
+    /// The names and the scripts of the `migrations` that this deploy runs.
+    #[serde(skip)]
+    pub(super) pending: Vec<(String, Vec<u8>)>,
     /// Postgres: an installed locale such as `C.UTF-8`, or an ICU collation such as `en-US-x-icu`. Default: `C`.
     locale: Option<String>,
     /// Postgres, Mariadb and Redis: the application's user. Default: `postgres`, `root` or `default`.
@@ -274,22 +281,10 @@ impl Server {
         let (name, nodes) = (&self.name, self.nodes.map_or(1, |nodes| usize::from(nodes.get())));
         match self.kind {
             ServerKind::Postgres => {
-                let standby = self.standby.map(|standby| match standby {
-                    Standby::Synchronous => Replication::Synchronous,
-                    Standby::Asynchronous => Replication::Asynchronous,
-                });
-                let server = standby.into_iter().fold(Postgres::new(name), Postgres::standby);
-                let server = self.user.iter().fold(server, Postgres::user);
-                let server = self.password.iter().fold(server, Postgres::password);
-                let server = self.database.iter().fold(server, Postgres::database);
-                let server = self.migrations.iter().fold(server, Postgres::migrations);
+                let server = self.postgres();
                 for why in server.migration_warnings() {
                     sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Command, &why, &|| why.clone()));
                 }
-                let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
-                let server =
-                    self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));
-                let server = self.locale.iter().fold(server, Postgres::locale);
                 declare!(self.sql.iter().fold(server, Postgres::sql))
             }
             ServerKind::Redis => {
@@ -300,13 +295,7 @@ impl Server {
                 let options = self.sentinel_options.iter();
                 declare!(options.fold(server, |server, (name, value)| server.sentinel_option(name, value)))
             }
-            ServerKind::Mariadb => {
-                let server = self.database.iter().fold(MariaDb::new(name), MariaDb::database);
-                let server = self.migrate.iter().fold(server, |server, it| server.migrate(&self.project, &it.0));
-                let server =
-                    self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));
-                declare!(self.sql.iter().fold(server, MariaDb::sql))
-            }
+            ServerKind::Mariadb => declare!(self.sql.iter().fold(self.mariadb(), MariaDb::sql)),
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
             ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),
             ServerKind::S3 => {
@@ -314,5 +303,37 @@ impl Server {
                 None
             }
         }
+    }
+
+    /// Returns the command with which a deploy brings the running server to this release.
+    pub(super) fn remote_migration(&self) -> Option<Command> {
+        match self.kind {
+            ServerKind::Postgres => {
+                let server = self.executable.iter().fold(self.postgres(), Postgres::executable);
+                Some(server.remote_migration(&self.pending))
+            }
+            _ => self.mariadb().remote_migration(),
+        }
+    }
+
+    fn postgres(&self) -> Postgres {
+        let standby = self.standby.map(|standby| match standby {
+            Standby::Synchronous => Replication::Synchronous,
+            Standby::Asynchronous => Replication::Asynchronous,
+        });
+        let server = standby.into_iter().fold(Postgres::new(&self.name), Postgres::standby);
+        let server = self.user.iter().fold(server, Postgres::user);
+        let server = self.password.iter().fold(server, Postgres::password);
+        let server = self.database.iter().fold(server, Postgres::database);
+        let server = self.migrations.iter().fold(server, Postgres::migrations);
+        let server = self.migrate.iter().fold(server, |server, words| server.migrate(&self.project, &words.0));
+        let server = self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value));
+        self.locale.iter().fold(server, Postgres::locale)
+    }
+
+    fn mariadb(&self) -> MariaDb {
+        let server = self.database.iter().fold(MariaDb::new(&self.name), MariaDb::database);
+        let server = self.migrate.iter().fold(server, |server, words| server.migrate(&self.project, &words.0));
+        self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value))
     }
 }

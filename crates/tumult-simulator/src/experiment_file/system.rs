@@ -12,7 +12,7 @@ use tumult_sim::{Cause, Fault, Process, Sim, SimConfig, Time};
 
 use super::check::parse_fault;
 use super::definition::{Definition, Machine};
-use super::deploy::Strategy;
+use super::deploy::{self, Strategy};
 use super::placeholders::Placeholders;
 use super::settings::Realism;
 use super::values::Words;
@@ -47,6 +47,7 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         sim.audit_state().dependencies.extend(processes);
         all.push(declared);
     }
+    definition.servers.iter().for_each(|server| deploy::declare_migration(sim, server));
     let presets = sim.processes();
     for machine in &definition.machines {
         // The machines of one entry start together, because the members of a cluster need each other to become ready.
@@ -54,10 +55,9 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
         for name in &machine.name.0 {
             let server = server(machine, name);
             let process = sim.process(name, server.clone());
-            machine
-                .upgrade
-                .iter()
-                .for_each(|words| sim.new_release(process, command(machine, name, words, Release::New)));
+            if let Some(words) = machine.new_command() {
+                sim.new_release(process, command(machine, name, words, Release::New));
+            }
             sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
             machine
                 .clock_read
@@ -82,7 +82,8 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
                     machine.ready.as_ref().and_then(|ready| Some(ready.unhealthy_after?.0)),
                 );
             }
-            if machine.upgrade.as_ref() == Some(&machine.command) && machine.new_files.is_none() {
+            let has_other_image = machine.upgrade_image.is_some() && machine.upgrade_image != machine.image;
+            if machine.new_command() == Some(&machine.command) && machine.new_files.is_none() && !has_other_image {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
                 sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
             }
@@ -150,7 +151,8 @@ fn server(machine: &Machine, name: &str) -> Command {
 }
 
 fn command(machine: &Machine, name: &str, words: &Words, release: Release) -> Command {
-    let Some(image) = &machine.image else {
+    let new_image = machine.upgrade_image.as_ref().filter(|_| release == Release::New);
+    let Some(image) = new_image.or(machine.image.as_ref()) else {
         return with_settings(program(machine, name, words), machine, name, release);
     };
     let command = process::image(image).args(filled(name, &words.0));

@@ -7,6 +7,7 @@ mod deployments;
 mod first_start;
 mod images;
 mod pid_1;
+mod releases;
 
 /// Returns the path of a result of `tests/images/build`.
 fn built(name: &str) -> String {

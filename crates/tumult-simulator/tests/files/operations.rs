@@ -1,6 +1,7 @@
 //! The deploys, shutdowns, failovers and recoveries of `search = "auto"`, with real servers and `operations.py`.
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use crate::auto::{FAIL_FAST, findings, search};
@@ -95,15 +96,51 @@ fn interrupted_migration_must_be_able_to_run_again() {
     search(&text("-1", "IF NOT EXISTS"), &[DEPLOY]).assert_finding("", "");
 }
 
+fn commit(folder: &Path) {
+    for arguments in ["init --quiet", "add .", "-c user.name=a -c user.email=a@b commit --quiet --message=first"] {
+        assert!(Command::new("git").current_dir(folder).args(arguments.split(' ')).status().unwrap().success());
+    }
+}
+
+#[test]
+fn deploy_runs_the_new_migrations_of_a_server() {
+    let text = |key: &str| {
+        format!(
+            "title = 'notes'\ndeploy.from = 'HEAD'\nservers = [{{ name = 'db', kind = 'postgres', {key} }}]\n\
+             [[machines]]\nname = 'worker'\ncommand = 'sh /work.sh'\nfiles.'/work.sh' = 'work.sh'\nrestart = 'always'\n\
+             [[workload]]\nname = 'user'\nevery = '1s'\nrequest.sql = 'INSERT INTO t VALUES ({{n}})'\n"
+        )
+    };
+    let work = |column: &str| format!("psql -h db -U postgres -c 'SELECT {column} FROM t' && exec sleep 1d");
+    let folder = folder_with("migrations.toml", text("migrations = 'sql'"));
+    let write = |path: &str, text: &str| fs::write(folder.join(path), text).unwrap();
+    fs::create_dir(folder.join("sql")).unwrap();
+    write("sql/1_table.sql", "CREATE TABLE t (n int, old int)");
+    write("migrate.sh", "psql -c 'CREATE TABLE t (n int, old int)'");
+    write("work.sh", &work("old"));
+    commit(&folder);
+    let deploy = || run_in(folder.clone(), "migrations.toml", &[DEPLOY, FAIL_FAST]);
+
+    write("work.sh", &work("new"));
+    write("sql/2_column.sql", "ALTER TABLE t ADD new int");
+    deploy().assert_finding("", "");
+    write("sql/2_column.sql", "ALTER TABLE t RENAME old TO new");
+    assert!(deploy().report.contains("worker does not start after a rollback"));
+    write("sql/1_table.sql", "CREATE TABLE t (n int, new int)");
+    assert!(deploy().report.contains("`1_table.sql` has changed, but a deploy runs only new files"));
+
+    write("migrations.toml", &text("migrate = 'sh migrate.sh'"));
+    write("migrate.sh", "psql -1 -c 'CREATE TABLE IF NOT EXISTS t (n int, old int)' -c 'ALTER TABLE t ADD new int'");
+    deploy().assert_finding("NO_RECOVERY db-migration", "already exists");
+}
+
 #[test]
 fn working_tree_is_deployed_over_a_revision() {
     let text = changed(&file("", ""), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/operations.py"), "built.py");
     let folder =
         folder_with("revision.toml", format!("deploy = {{ from = 'HEAD', build = 'cp app.py built.py' }}\n{text}"));
     fs::write(folder.join("app.py"), SCRIPT).unwrap();
-    for arguments in ["init --quiet", "add .", "-c user.name=a -c user.email=a@b commit --quiet --message=first"] {
-        assert!(Command::new("git").current_dir(&folder).args(arguments.split(' ')).status().unwrap().success());
-    }
+    commit(&folder);
     let deploy = |script: String, variable: (&str, &str)| {
         fs::write(folder.join("built.py"), script).unwrap();
         run_in(folder.clone(), "revision.toml", &[variable, FAIL_FAST])

@@ -1,4 +1,4 @@
-//! Tests of snapshots of a disk that imports files.
+//! Tests of a disk that imports files.
 
 use super::super::tests::CREATE;
 use super::super::{Attribute, DiskConfig};
@@ -34,6 +34,22 @@ fn is_restorable_after<R>(change: impl FnOnce(&mut Disk) -> R) -> bool {
     disk.import_path("/d/f", &OneFile);
     change(&mut disk);
     disk.is_restorable_over(&OneFile)
+}
+
+#[test]
+fn discarded_names_are_imported_again_and_kept_ones_stay() {
+    let mut disk = Disk::new(&Key::root(Seed(1)), DiskConfig::default());
+    disk.attach("/");
+    disk.import_path("/d/f", &OneFile);
+    disk.remove_file("/d/f", NOW).unwrap();
+    for path in ["/d/kept/inner", "/d/kept-not/inner", "/other"] {
+        disk.create_dir_all(path, NOW).unwrap();
+    }
+    disk.discard_all_but(&["/d/kept".into()]);
+    disk.power_loss();
+    disk.import_path("/d/f", &OneFile);
+    let exist = ["/d/f", "/d/kept/inner", "/d/kept-not", "/other"].map(|path| disk.metadata(path).is_ok());
+    assert_eq!(exist, [true, true, false, false]);
 }
 
 #[test]

@@ -54,6 +54,22 @@ fn read(path: &Path) -> Result<Vec<File>, String> {
     layout::files(path).map_err(|error| format!("failed to read the migrations `{}`: {error}", path.display()))
 }
 
+/// Returns the names and the scripts of the migrations at `new` that `old` lacks.
+pub(super) fn pending(old: &Path, new: &Path) -> Result<Vec<(String, Vec<u8>)>, String> {
+    let (applied, mut pending) = (read(old)?, vec![]);
+    for file in read(new)? {
+        match applied.iter().find(|other| other.name.path == file.name.path) {
+            None => pending.push((file.name.path.clone(), file.script())),
+            Some(other) if other.up.sql == file.up.sql => {}
+            Some(_) => {
+                let name = &file.name.path;
+                return Err(format!("`{name}` has changed, but a deploy runs only new files; add the change as one"));
+            }
+        }
+    }
+    Ok(pending)
+}
+
 /// Lets `shell` run the migrations with the tools in the folder `tools`.
 #[track_caller]
 pub(super) fn step(mut shell: Command, tools: &Path, migrations: &[Migration]) -> Command {

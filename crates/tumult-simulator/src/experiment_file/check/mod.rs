@@ -180,6 +180,8 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
         let reason = "only an image has an entry point; add `image`, or put these words into `command`";
         require(machine.entrypoint.is_none(), format!("{key}.entrypoint"), reason)?;
         require(machine.init.is_none(), format!("{key}.init"), "only an image has an init; add `image`, or remove it")?;
+        let reason = "the old release has no image; add `image`, or name a command in `upgrade`";
+        require(machine.upgrade_image.is_none(), format!("{key}.upgrade_image"), reason)?;
     }
     machine.directory.iter().try_for_each(|path| is_simulated_path(format!("{key}.directory"), path))?;
     files(key, &machine.files)?;
@@ -281,7 +283,8 @@ pub(super) fn fault(key: &str, line: &str, definition: &Definition) -> Result<()
     require(at < time || ends_with_test, key, reason)?;
     for name in fault.what.processes() {
         is_among(name, definition.process_names(), "machine or client", key)?;
-        let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));
+        let has_release =
+            definition.machines.iter().any(|machine| machine.new_command().is_some() && machine.name.0.contains(name));
         let reason = format!("`{name}` has no new release; give its machine an `upgrade` key");
         let needs_release = match &fault.what {
             fault::What::Deploy(_, rollout) => *rollout != fault::Rollout::Unchanged,

@@ -51,6 +51,8 @@ pub(crate) struct Machine {
     pub(crate) service: Option<Service>,
     /// The command of the new release, which `auto` deploys.
     pub(crate) upgrade: Option<Words>,
+    /// The image of the new release. Its container keeps only the volumes and the `files` of the old one.
+    pub(crate) upgrade_image: Option<String>,
     /// Set if that release has other real files.
     #[serde(skip)]
     pub(crate) new_files: Option<NewFiles>,
@@ -116,6 +118,11 @@ pub(crate) struct Ready {
 }
 
 impl Machine {
+    /// Returns the command of the new release, if there is one.
+    pub(crate) fn new_command(&self) -> Option<&Words> {
+        self.upgrade.as_ref().or(self.upgrade_image.as_ref().map(|_| &self.command))
+    }
+
     pub(crate) fn restarts(&self) -> bool {
         self.restart.is_some_and(|restart| restart != Restart::No)
     }

@@ -69,7 +69,11 @@ fn failure_alone(survey: &Survey<'_>, runner: &Runner<'_>) -> Option<String> {
 /// Returns the faults at the writes that a new release makes before it is ready.
 fn interruptions(survey: &Survey<'_>, runner: &Runner<'_>, deploy: &Case) -> Vec<Case> {
     // Only a condition of readiness tells a start from the work after it.
-    let has_start = |machine: u32| survey.run.listing.starts.iter().any(|(process, _)| *process == machine);
+    let has_start = |machine: u32| {
+        let listing = &survey.run.listing;
+        listing.starts.iter().any(|(process, _)| *process == machine)
+            && !listing.observations.dependencies.contains(&machine)
+    };
     let mut machines = survey.run.listing.observations.machines.iter();
     if !machines.any(|(process, machine)| machine.has_new_release && has_start(*process)) {
         return vec![];
