@@ -110,7 +110,7 @@ impl Root {
     }
 
     /// Returns the image that has the first content of a mount.
-    fn image_of(&self, mount: &Mount) -> &Image {
+    fn image_of(&self, mount: &Mount) -> &Arc<Image> {
         let former = self.former.as_ref().filter(|_| self.inherited_mounts().any(|target| target == mount.target));
         former.map_or(&self.image, |former| &former.image)
     }
@@ -171,8 +171,8 @@ impl Source for Root {
             Mounted::Image if GENERATED_FILES.contains(&path) => None,
             Mounted::Image => {
                 // Each image numbers its linked files by itself.
-                let (image, entry) = (self.image_of(mount), self.image_of(mount).tree.entry(path));
-                let is_own = std::ptr::eq(image, &*self.image);
+                let image = self.image_of(mount);
+                let (entry, is_own) = (image.tree.entry(path), Arc::ptr_eq(image, &self.image));
                 entry.map(|entry| Imported { hard_links: entry.hard_links.filter(|_| is_own), ..entry })
             }
             Mounted::Real(real) => real_entry(&joined(real, rest)),

@@ -48,7 +48,9 @@ impl Sim {
         let factory = self.factory(process, function, error_of_any);
         self.add_release(process, factory, move |release| {
             #[cfg(feature = "images")]
-            containers.iter().for_each(|containers| containers.replace(process, release as usize));
+            if let Some(containers) = &containers {
+                containers.replace(process, release as usize);
+            }
             runtime::with(|world| copy_all(world, process, &files[release as usize]));
         });
     }

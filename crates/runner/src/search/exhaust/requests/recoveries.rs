@@ -2,7 +2,7 @@
 //!
 //! Each machine is killed once in the middle of its work. The calls that only such a run has get faults and races.
 
-use std::time::Duration;
+use std::cmp::Reverse;
 
 use super::distinct::{Request, Requests};
 use super::disturbances::LONG;
@@ -50,10 +50,8 @@ fn middle_of_work(requests: &Requests<'_>, machine: u32) -> Option<Time> {
             (request.is_some(), next.exchange.sent.saturating_since(one.exchange.ended()), one.exchange.ended())
         })
     };
-    let (_, longest, start) = writes
-        .array_windows()
-        .filter_map(pause)
-        .min_by_key(|(is_request, pause, _)| (!is_request, Duration::MAX - *pause))?;
+    let (_, longest, start) =
+        writes.array_windows().filter_map(pause).min_by_key(|(is_request, pause, _)| (!is_request, Reverse(*pause)))?;
     // People read and edit the times of plans.
     Some(Time::from_nanos((start + longest / 2).as_nanos().next_multiple_of(1_000_000)).min(start + longest))
 }
