@@ -43,6 +43,12 @@ fn lost_write_is_found_without_an_assertion() {
 }
 
 #[test]
+fn get_whose_value_is_read_back_is_a_write() {
+    run("scenarios::writes_with_get", "unsynced", false, &["LOST_EFFECT", "`GET /notes/{n}/set/text{n}` succeeded"]);
+    run("scenarios::writes_with_get", "", true, &["`GET /notes/{n}/set/text{n}` by `GET /notes/{n}`"]);
+}
+
+#[test]
 fn half_done_write_is_found_by_a_read_that_its_pass_has_not_sent() {
     run("scenarios::edits", "in place", false, &["PARTIAL_EFFECT `PUT /notes/*`", "`PUT /notes/*` failed"]);
 }

@@ -55,6 +55,9 @@ fn answer(bug: &str, method: &Method, path: &str, body: &[u8]) -> (StatusCode, S
             store(bug, &format!("/notes/{id}"), body).map(|()| format!(r#"{{"id":{id}}}"#))
         }
         ("PUT", Some(_)) => store(bug, path, body).map(|()| "saved".into()),
+        ("GET", Some(rest)) if let Some((name, text)) = rest.split_once("/set/") => {
+            store(bug, &format!("/notes{name}"), text.as_bytes()).map(|()| "saved".into())
+        }
         ("GET", Some(_)) => fs::read_to_string(path),
         _ => Err(io::ErrorKind::NotFound.into()),
     };

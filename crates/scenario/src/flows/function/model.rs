@@ -27,6 +27,7 @@ pub(super) struct UsualStep {
     pub(super) repeats_previous: bool,
     /// Whether all passes send the same bytes.
     pub(super) is_shared: bool,
+    pub(super) is_read: bool,
     logs_in: bool,
     /// The parts of its request, if it is a read and all are known.
     template: Option<Vec<Part>>,
@@ -60,8 +61,8 @@ impl Model {
     pub(super) fn steps(&self) -> Vec<Step> {
         let step = |usual: &UsualStep| Step {
             words: usual.words.clone(),
-            is_read: usual.call.is_read(),
-            is_specific: usual.target.contains(&None) || !usual.call.is_read() && !usual.is_shared,
+            is_read: usual.is_read,
+            is_specific: usual.target.contains(&None) || !usual.is_read && !usual.is_shared,
             status: Some(usual.status).filter(|status| *status >= 400),
             redirects: false,
             logs_in: usual.logs_in,
@@ -89,6 +90,7 @@ impl UsualStep {
                 .map_or_else(|| "*".into(), |texts| texts.join("{n}")),
         };
         let path: String = target.iter().enumerate().map(shown).collect();
+        let is_read = call.is_read() && !is_read_back(examples, index);
         Some(Self {
             call: call.clone(),
             status,
@@ -96,8 +98,9 @@ impl UsualStep {
             words: format!("{} {}", call.line()[0], path.split('?').next().unwrap_or_default()),
             repeats_previous: index > 0 && call.repeats(&examples[1].1[index - 1]),
             is_shared: first.request == call.request,
+            is_read,
             logs_in: logs_in(examples[1].1, index),
-            template: call.is_read().then(|| template(examples, index)).flatten(),
+            template: is_read.then(|| template(examples, index)).flatten(),
         })
     }
 
@@ -138,6 +141,18 @@ fn logs_in(calls: &[Call], step: usize) -> bool {
     let (given, known) =
         (parts(&calls[step].reply), earlier.iter().flat_map(|call| parts(&call.request)).collect::<Vec<_>>());
     presented.any(|word| word.len() >= TOKEN_LEN_MIN && given.contains(&word) && !known.contains(&word))
+}
+
+/// Returns whether a later reply shows a value of its pass that only this step has sent, as after `GET /set/key/value`.
+fn is_read_back(examples: [Example<'_>; 2], step: usize) -> bool {
+    let [ours, theirs] = examples.map(|(_, calls)| messages(calls));
+    let is_shown = |word: &&[u8]| {
+        let mut others =
+            (0..ours.len()).filter(|message| message / 2 != step && ours[*message].contains(word)).peekable();
+        let is_later_reply = |message: usize| message % 2 == 1 && message / 2 > step;
+        !theirs[2 * step].contains(word) && others.peek().is_some() && others.all(is_later_reply)
+    };
+    parts(examples[0].1[step].line()[1].as_bytes()).iter().any(is_shown)
 }
 
 fn template(examples: [Example<'_>; 2], step: usize) -> Option<Vec<Part>> {

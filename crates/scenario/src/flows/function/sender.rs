@@ -196,7 +196,7 @@ impl Sender for FunctionSender<'_> {
             }
             for SentPass { pass, calls } in passes.iter().filter(|sent| sent.pass.look > Look::None) {
                 let call = match calls[..pass.acknowledged()].get(index) {
-                    Some(own) => own.is_read().then(|| own.clone()),
+                    Some(own) => step.is_read.then(|| own.clone()),
                     None => step.read_for((pass.number + Flow::FUNCTION_OFFSET, calls)),
                 };
                 let reply = call.and_then(|call| evidence(call, step.status, &step.words, pass.acknowledged() > index));
