@@ -1,6 +1,7 @@
 //! Completes the machines that have images: their references, their databases, and the conditions of their readiness.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tumult_images::{HealthCheck, Image, absolute_reference};
@@ -24,13 +25,17 @@ const WITHIN_MAX: Duration = Duration::from_secs(3600);
 /// Opens the images, whose relative paths begin in `folder`.
 pub(super) fn complete(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
     for machine in &mut definition.machines {
-        machine.image = machine.image.as_ref().map(|reference| absolute_reference(reference, folder));
-        let image = machine.image.as_deref().map(open_image).transpose();
-        let image = image.map_err(|why| Problem::at(format!("{}.image", machine.key), why))?;
-        image.iter().try_for_each(|image| check(machine, image))?;
-        machine.upgrade_image = machine.upgrade_image.as_ref().map(|reference| absolute_reference(reference, folder));
-        let new = machine.upgrade_image.as_deref().map(open_image).transpose();
-        new.map_err(|why| Problem::at(format!("{}.upgrade_image", machine.key), why))?;
+        for reference in [&mut machine.image, &mut machine.upgrade_image].into_iter().flatten() {
+            *reference = absolute_reference(reference, folder);
+        }
+        let image = open(machine, "image", machine.image.as_deref(), &machine.command)?;
+        open(
+            machine,
+            "upgrade_image",
+            machine.upgrade_image.as_deref(),
+            machine.new_command().unwrap_or(&machine.command),
+        )?;
+        image.iter().try_for_each(|image| check_health(machine, image))?;
         machine.login = databases::login_of(machine, image.as_deref())?;
         let is_used = machine.reuse_first_start.is_none() || databases::initialises_itself(machine);
         let reason = "only a PostgreSQL or MariaDB that is recognised in an image has this setting; remove it";
@@ -42,22 +47,32 @@ pub(super) fn complete(definition: &mut Definition, folder: &Path) -> Result<(),
     Ok(())
 }
 
-/// Finds the mistakes that would otherwise end each run.
-fn check(machine: &Machine, image: &Image) -> Result<(), Problem> {
-    let (config, key) = (&image.config, &machine.key);
-    let at = |name: &'static str| move |why| Problem::at(format!("{key}.{name}"), why);
-    image.account(machine.user.as_ref().unwrap_or(&config.user)).map_err(at("user"))?;
-    config.stop_signal_number().map_err(at("image"))?;
-    let own = machine.entrypoint.as_ref().map(|words| &*words.0);
-    let words = config.command(own, &machine.command.0);
-    require(!words.is_empty(), key, "the image has no command; add `command`")?;
+/// Opens the image with the key `name`, if there is one. Finds the mistakes that would otherwise end each run of its `command`.
+fn open(
+    machine: &Machine,
+    name: &str,
+    reference: Option<&str>,
+    command: &Words,
+) -> Result<Option<Arc<Image>>, Problem> {
+    let Some(reference) = reference else { return Ok(None) };
+    let at = |name: &str, why| Problem::at(format!("{}.{name}", machine.key), why);
+    let image = open_image(reference).map_err(|why| at(name, why))?;
+    image.account(machine.user.as_ref().unwrap_or(&image.config.user)).map_err(|why| at("user", why))?;
+    image.config.stop_signal_number().map_err(|why| at(name, why))?;
+    let words = image.config.command(machine.entrypoint.as_ref().map(|words| &*words.0), &command.0);
+    require(!words.is_empty(), &machine.key, "the image has no command; add `command`")?;
+    Ok(Some(image))
+}
+
+/// Finds a service whose health another one awaits in vain.
+fn check_health(machine: &Machine, image: &Image) -> Result<(), Problem> {
     let waiting = machine.service.as_ref().and_then(|service| service.health_awaited_by.as_ref());
     let Some(waiting) = waiting.filter(|_| machine.ready.is_none()) else { return Ok(()) };
     let reason = format!(
         "`{waiting}` waits for it with `service_healthy`, but it has no health check, so Compose would not start \
          `{waiting}`; add a `healthcheck`, or use `service_started`"
     );
-    require(health_probe(machine, image).is_some(), key, reason)
+    require(health_probe(machine, image).is_some(), &machine.key, reason)
 }
 
 /// Makes other machines wait for the health check of a machine, or else for one of its published ports. A database must also

@@ -125,8 +125,8 @@ fn apply_focus(definition: &mut Definition) {
     let focus = std::env::var("TUMULT_FOCUS").ok().filter(|focus| !focus.trim().is_empty());
     let is_focused = focus.map_or(definition.focus.0 == [deploy::FOCUS], |focus| focus.trim() == deploy::FOCUS);
     let is_deploy = replay().map_or(is_focused, |token| token.has_deploy || definition.focus.0 == [deploy::FOCUS]);
-    definition.deploy.is_tested = is_deploy && definition.deploy.from.is_some();
     if is_deploy && definition.machine_names().all(|name| name != deploy::FOCUS) {
+        definition.deploy.is_tested = definition.deploy.from.is_some();
         definition.search.get_or_insert(Search::Auto);
     }
 }
