@@ -55,6 +55,15 @@ impl Difference {
         all.map(|(path, _)| Some(path.strip_prefix('.')?.to_owned())).collect()
     }
 
+    /// Returns whether a field has a text in both runs, and another one in each. A number may count attempts.
+    pub fn replaces_texts(&self) -> bool {
+        let texts = |row: &Option<Row>| -> BTreeSet<String> {
+            let is_text = |value: &Value| value.text().is_some() && !value.is_blank() && value.number().is_none();
+            row.iter().flatten().filter(|(_, value)| is_text(value)).map(|(path, _)| path.clone()).collect()
+        };
+        !texts(&self.expected).is_disjoint(&texts(&self.actual))
+    }
+
     /// Describes a mismatch between the `views` of a run and of its reference.
     pub(crate) fn of(mismatch: &Mismatch, views: [&View; 2], harm: Harm, is_reliable: bool) -> Self {
         let ((place, question), [lacks, adds]) = (mismatch.group.clone(), mismatch.fields());

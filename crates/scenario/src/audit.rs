@@ -94,6 +94,8 @@ pub struct Machine {
     pub has_standby: bool,
     /// Whether sentinels choose its successor, so that its name does not move.
     pub elects_successor: bool,
+    /// The machines that have it in one list of hosts with its standby, and so need no name that moves.
+    pub known_with_standby_by: Vec<u32>,
 }
 
 /// The way in which a machine has taken a shutdown of a search.

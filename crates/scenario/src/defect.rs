@@ -14,6 +14,8 @@ pub enum Sign {
     Outage,
     /// It works again only after a long time.
     SlowRecovery,
+    /// A write that the system repeats by itself has stopped.
+    Stalled,
     /// A read of acknowledged data gets an error.
     Unreadable,
     /// It lacks that data.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tumult_scenario::fault::Signal;
 use tumult_scenario::operator::{Instruction, Standby};
 
-use crate::clients::{Error, PostgresClient, RedisClient};
+use crate::clients::{Error, MysqlClient, PostgresClient, RedisClient};
 use crate::servers::Node;
 
 /// The limit for each wait, in virtual time. `pg_promote` waits for a minute.
@@ -14,6 +14,12 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// The interval at which a new role is looked for, and the number of looks. Sentinels may need a second election.
 const POLL: Duration = Duration::from_millis(250);
 const LOOKS_MAX: usize = 2_400;
+/// The file with which a standby of `MariaDB` remembers its promotion.
+pub(crate) const MARIADB_ROLE: &str = "/data/promoted";
+/// Ends the sessions of the clients, which have begun as writable ones. Error 1094 means that one has just ended.
+const END_SESSIONS: &str = "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; \
+    FOR own IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() \
+    AND command IN ('Sleep', 'Query', 'Prepare', 'Execute')) DO KILL own.id; END FOR; END";
 
 fn instruction(work: impl Fn() -> Result<(), Error> + Send + Sync + 'static) -> Instruction {
     Arc::new(move || work().map_err(|error| error.to_string()))
@@ -38,6 +44,45 @@ pub(crate) fn postgres([primary, standby]: [&Node; 2], user: &str, is_synchronou
         // A fast shutdown ends the sessions, and sends the rest of the log to the standby.
         restart: Some(Signal::Interrupt),
     }
+}
+
+/// Returns the statements with which a server of `MariaDB` becomes the standby of a `host`.
+///
+/// `read_only` would not apply, because all users have all privileges.
+pub(crate) fn follow(host: &str) -> String {
+    format!(
+        "CHANGE MASTER TO MASTER_HOST = '{host}', MASTER_USER = 'root', MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1; \
+         START SLAVE; SET GLOBAL TRANSACTION READ ONLY"
+    )
+}
+
+pub(crate) fn mariadb([primary, standby]: [&Node; 2], is_synchronous: bool) -> Standby {
+    let client = |server: &Node| {
+        let address = server.address();
+        move || MysqlClient::connect(&address, TIMEOUT)
+    };
+    let reach = |client: &mut MysqlClient, position: &str| client.query(&format!("DO MASTER_GTID_WAIT('{position}')"));
+    let (to_primary, to_standby, follow) = (client(primary), client(standby), follow(standby.name()));
+    let to_successor = to_standby.clone();
+    let promote = instruction(move || {
+        let mut client = to_successor()?;
+        client.query("STOP SLAVE IO_THREAD")?;
+        // The last position that it has received follows the kind of its positions.
+        let status = client.query("SHOW SLAVE STATUS")?.concat();
+        let received = status.iter().skip_while(|column| *column != "Slave_Pos").nth(1);
+        reach(&mut client, received.ok_or_else(|| Error::Unexpected("the server is no standby".into()))?)?;
+        let remember = format!("SELECT 1 INTO OUTFILE '{MARIADB_ROLE}'");
+        let statements = ["STOP SLAVE", "RESET SLAVE ALL", "SET GLOBAL TRANSACTION READ WRITE", &remember];
+        statements.into_iter().try_for_each(|sql| client.query(sql).map(drop))
+    });
+    let demote = instruction(move || {
+        let mut client = to_primary()?;
+        client.query(&format!("BEGIN NOT ATOMIC {follow}; END"))?;
+        client.query(END_SESSIONS)?;
+        client.query("SET GLOBAL rpl_semi_sync_master_enabled = OFF")?;
+        reach(&mut to_standby()?, &client.query("SELECT @@gtid_binlog_pos")?.concat().concat()).map(drop)
+    });
+    Standby { process: Some(standby.process()), is_synchronous, promote, demote: Some(demote), restart: None }
 }
 
 /// Returns the standby of a Redis primary: its `replica`, or the one that a `sentinel` and its peers elect.

@@ -1,12 +1,14 @@
-//! A single server of `MariaDB`.
+//! `MariaDB`, alone or with a standby.
 
 use std::ffi::OsStr;
 use std::fmt::Display;
 use std::path::PathBuf;
 
 use tumult_scenario::process::{Command, command};
-use tumult_scenario::sim::Sim;
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
+use crate::Replication;
+use crate::failover::{self, MARIADB_ROLE};
 use crate::installation::Package;
 use crate::options::Options;
 use crate::preparation::{Preparation, shell_word, url_part};
@@ -32,6 +34,28 @@ const SETTINGS: [&str; 8] = [
     "--innodb-log-file-size=4M",
     "--innodb-buffer-pool-size=16M",
 ];
+/// The settings of both servers with a standby. A silent primary is noticed after 2 s, and not after a minute.
+const REPLICATION: [&str; 7] = [
+    "--log-bin=log",
+    "--sync-binlog=1",
+    "--relay-log=relay",
+    "--sync-relay-log=1",
+    "--skip-slave-start",
+    "--slave-net-timeout=2",
+    "--init-slave=SET SESSION TRANSACTION READ WRITE",
+];
+/// The settings with which a commit waits for the standby without a limit.
+const SYNCHRONOUS: [&str; 3] = [
+    "--rpl-semi-sync-master-enabled",
+    "--rpl-semi-sync-master-wait-point=AFTER_SYNC",
+    "--rpl-semi-sync-master-timeout=4000000000",
+];
+/// Creates the system table in which a standby keeps its position.
+const POSITION: [&str; 2] = [
+    "CREATE DATABASE mysql",
+    "CREATE TABLE mysql.gtid_slave_pos (domain_id int unsigned, sub_id bigint unsigned, server_id int unsigned NOT NULL, \
+     seq_no bigint unsigned NOT NULL, PRIMARY KEY (domain_id, sub_id))",
+];
 /// Ends the server's command in a shell script, and waits until the server listens.
 const IN_BACKGROUND: &str =
     "--pid-file=/tmp/mariadb.pid &\nuntil [ -s /tmp/mariadb.pid ]; do kill -0 $!; sleep 0.1; done";
@@ -49,6 +73,7 @@ const IN_BACKGROUND: &str =
 #[must_use = "call `declare` to add the server to a simulation"]
 pub struct MariaDb {
     name: String,
+    standby: Option<Replication>,
     executable: Option<PathBuf>,
     options: Options,
     database: Option<String>,
@@ -60,11 +85,18 @@ impl MariaDb {
     pub fn new(name: impl Into<String>) -> Self {
         Self {
             name: name.into(),
+            standby: None,
             executable: None,
             options: Options::default(),
             database: None,
             preparation: Preparation::new(),
         }
+    }
+
+    /// Adds a read-only replica, which is called `NAME-standby`. It becomes the primary in a
+    /// [failover](tumult_scenario::fault::Fault::failover). A synchronous one uses semisynchronous replication.
+    pub fn standby(self, replication: Replication) -> Self {
+        Self { standby: Some(replication), ..self }
     }
 
     /// Sets the executable to use instead of the `mariadbd` in `PATH`, `/usr/sbin` or `/usr/libexec`.
@@ -137,7 +169,8 @@ impl MariaDb {
         };
         let database = self.database.as_deref().unwrap_or("test");
         let quoted = format!("`{}`", database.replace('`', "``"));
-        let mut creation = vec!["CREATE DATABASE test".into(), "USE test".into()];
+        let mut creation: Vec<String> = self.standby.iter().flat_map(|_| POSITION).map(String::from).collect();
+        creation.extend(["CREATE DATABASE test".into(), "USE test".into()]);
         if self.database.is_some() {
             creation.extend([format!("CREATE DATABASE IF NOT EXISTS {quoted}"), format!("USE {quoted}")]);
         }
@@ -151,11 +184,31 @@ impl MariaDb {
             }
         }
         let server = server.ready_on_output("ready for connections");
-        let node = Node::declare(sim, &self.name, ENDPOINT, server);
-        crate::dump::declare(sim, (node.process(), node.address()), |at, scope| {
+        let nodes = match self.standby {
+            Some(replication) => self.declare_pair(sim, server.args(REPLICATION), replication),
+            None => vec![Node::declare(sim, &self.name, ENDPOINT, server)],
+        };
+        crate::dump::declare(sim, (nodes[0].process(), nodes[0].address()), |at, scope| {
             crate::dump::mariadb(at, scope, ["root", ""])
         });
-        Servers::new(vec![node])
+        Servers::new(nodes)
+    }
+
+    /// Adds the primary and the standby. Both begin with the prepared disk, and with an empty binary log.
+    #[track_caller]
+    fn declare_pair(&self, sim: &mut Sim, server: Command, replication: Replication) -> Vec<Node> {
+        let is_synchronous = replication == Replication::Synchronous;
+        let primary = server.clone().arg("--server-id=1").args(SYNCHRONOUS.into_iter().filter(|_| is_synchronous));
+        let follow = failover::follow(&self.name);
+        let start = format!("BEGIN NOT ATOMIC IF LOAD_FILE('{MARIADB_ROLE}') IS NULL THEN {follow}; END IF; END;\n");
+        let standby = server
+            .args(["--server-id=2", "--rpl-semi-sync-slave-enabled", "--init-file=/data/standby.sql"])
+            .file_with("/data/standby.sql", start)
+            .ready_on_output("replication starts at GTID position");
+        let primary = Node::declare(sim, &self.name, ENDPOINT, primary);
+        let standby = Node::declare(sim, &format!("{}-standby", self.name), ENDPOINT, standby);
+        sim.declare_standby(primary.process(), failover::mariadb([&primary, &standby], is_synchronous));
+        vec![primary, standby]
     }
 
     /// Returns the last command of [`migrate`](Self::migrate), as another machine runs it against the running server.

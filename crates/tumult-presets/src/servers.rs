@@ -15,7 +15,7 @@ impl Servers {
         Self { nodes, sentinels: vec![] }
     }
 
-    /// Returns the first node's process, for use in faults. For `PostgreSQL` and Redis, this is the initial primary.
+    /// Returns the first node's process, for use in faults. With a standby or replicas, this is the initial primary.
     pub fn process(&self) -> Process {
         self.nodes[0].process
     }

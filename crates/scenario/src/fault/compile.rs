@@ -37,7 +37,7 @@ pub(super) enum Action {
     /// Sends the signal with this number to one child whose command line contains `name`.
     SignalChild { machine: ProcessId, name: String, signal: i32 },
     /// Sends the stop signal of a machine to all of its children.
-    StopChildren(ProcessId),
+    ShutDownChildren(ProcessId),
     /// Hands the fault to an operator, which also ends it.
     Operate(Operation),
     /// Resets the connection of the request for which the fault has waited.

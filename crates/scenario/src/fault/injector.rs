@@ -280,7 +280,7 @@ impl Injector {
                 }
                 done = true;
             }
-            Some(Action::StopChildren(_)) => self.due_in_program = Some((n, reached)),
+            Some(Action::ShutDownChildren(_)) => self.due_in_program = Some((n, reached)),
             None => {}
         }
         let effects = self.faults[n].compiled.inject.clone();

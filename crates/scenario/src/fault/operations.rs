@@ -28,6 +28,8 @@ pub enum OldPrimary {
     Silent,
     /// It becomes a standby, and rejects writes.
     ReadOnly,
+    /// Its machine loses power, and its name stays, so its clients must know the standby.
+    KeepsName,
 }
 
 impl Rollout {
@@ -37,6 +39,10 @@ impl Rollout {
 }
 
 impl OldPrimary {
-    pub(super) const WORDS: [(Self, &str); 3] =
-        [(Self::Refuses, "refuses"), (Self::Silent, "silent"), (Self::ReadOnly, "read-only")];
+    pub(super) const WORDS: [(Self, &str); 4] = [
+        (Self::Refuses, "refuses"),
+        (Self::Silent, "silent"),
+        (Self::ReadOnly, "read-only"),
+        (Self::KeepsName, "keeps-name"),
+    ];
 }

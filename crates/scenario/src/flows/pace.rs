@@ -69,13 +69,13 @@ impl<C: Client> Clients for Paced<C> {
         }
     }
 
-    fn fail_since(&self, since: Time) -> bool {
+    fn have_failed_since(&self, since: Time) -> bool {
         let has_failed = |pass: &Pass| pass.failure.is_some() && pass.sent[0].start > since;
         self.any(|record| record.last_passes().any(has_failed))
     }
 
     fn wake_after_failure(&self, since: Time) {
-        if self.fail_since(since) {
+        if self.have_failed_since(since) {
             for (_, resting) in self.0.iter().filter(|(_, client)| read(client, Record::rests)) {
                 update(resting, |record| record.pace = Pace::Usual);
             }

@@ -14,6 +14,9 @@ use tumult_runtime::runtime::with;
 const STEADY: Duration = Duration::from_secs(2);
 /// The time after which a deploy halts although no flow fails, as when a client has stopped.
 const WAIT_MAX: Duration = Duration::from_mins(10);
+/// A machine that has ended this often in one step gets this delay before each start, which takes much real time.
+const CRASHES: usize = 3;
+const BACKOFF: Duration = Duration::from_secs(5);
 
 /// The time since which a halted deploy has changed nothing.
 type Halt = Time;
@@ -91,10 +94,24 @@ impl Operator {
         let is_hopeless = || {
             let limit = since + Audit::SLOW_RECOVERY;
             now() >= limit && !are_steady()
-                || clients.iter().any(|clients| clients.fail_since(limit))
+                || clients.iter().any(|clients| clients.have_failed_since(limit))
                 || now() >= since + WAIT_MAX
         };
-        self.until(|| works() || is_hopeless()).await;
+        self.until(|| {
+            servers.iter().for_each(|server| back_off(*server, since));
+            works() || is_hopeless()
+        })
+        .await;
         if works() { Ok(()) } else { Err(since) }
     }
+}
+
+/// Slows down the restarts of a server that keeps ending `since` a time, as an orchestrator does.
+fn back_off(server: ProcessId, since: Time) {
+    with(|world| {
+        let ended = world.processes.ended_incarnations().iter();
+        let crashes = ended.filter(|incarnation| incarnation.process == server && incarnation.from >= since).count();
+        let policy = world.processes.get_mut(server).restart_policy.iter_mut();
+        policy.filter(|_| crashes >= CRASHES).for_each(|policy| policy.delay = policy.delay.max(BACKOFF));
+    });
 }

@@ -1,5 +1,6 @@
 //! A failover: ends the role of a primary, promotes its standby, and moves its names after a delay.
 
+use std::mem::replace;
 use std::time::Duration;
 
 use super::{Instruction, Operator, name, now};
@@ -44,11 +45,13 @@ impl Operator {
             self.note(primary, "becomes a standby");
             self.instruct(standby.demote.as_ref().ok_or("it cannot be demoted")?).await?;
             if let Some(signal) = standby.restart {
-                with(|world| world.processes.get_mut(primary).stop_signal = signal.number());
+                let set = |new| with(|world| replace(&mut world.processes.get_mut(primary).stop_signal, new));
+                let own = set(signal.number());
                 self.stop(&[primary]).await;
+                set(own);
             }
         } else {
-            let is_silent = fate == OldPrimary::Silent;
+            let is_silent = fate != OldPrimary::Refuses;
             self.note(primary, if is_silent { "falls silent for good" } else { "is killed for good" });
             with(|world| world.apply(&if is_silent { Effect::PowerLoss(primary) } else { Effect::Kill(primary) }));
             self.platform(|platform| {
@@ -65,6 +68,9 @@ impl Operator {
         self.note(successor, "is promoted");
         if fate == OldPrimary::ReadOnly {
             with(|world| world.apply(&Effect::Restart(primary)));
+        }
+        if fate == OldPrimary::KeepsName {
+            return Ok(());
         }
         self.pause(STALE_NAMES).await;
         self.note(successor, &format!("gets the name {}", name(primary)));

@@ -52,6 +52,8 @@ pub(crate) struct Platform {
     pub(crate) graces: VecMap<ProcessId, Duration>,
     /// The processes that are no models.
     pub(crate) programs: VecSet<ProcessId>,
+    /// The arguments and the variables of each executable, which may name its servers.
+    pub(crate) settings: VecMap<ProcessId, Vec<String>>,
     /// The standby of each primary.
     pub(crate) standbys: VecMap<ProcessId, Standby>,
     /// Whether a deploy stops all machines before it starts any.

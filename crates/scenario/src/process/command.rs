@@ -57,6 +57,12 @@ pub struct Command {
 }
 
 impl Command {
+    /// Returns its arguments, and the values of its variables.
+    pub(crate) fn settings(&self) -> Vec<String> {
+        let arguments = self.invocation.arguments.iter().map(|argument| argument.to_string_lossy().into_owned());
+        arguments.chain(self.invocation.environment.iter().map(|(_, value)| value.clone())).collect()
+    }
+
     /// Adds an argument.
     pub fn arg(mut self, argument: impl AsRef<OsStr>) -> Self {
         self.invocation.arguments.push(argument.as_ref().into());
@@ -222,7 +228,6 @@ impl ProcessFunction<ExitStatus> for Command {
         Some(readiness)
     }
 
-    #[cfg(feature = "images")]
     fn as_command(&self) -> Option<&Self> {
         Some(self)
     }

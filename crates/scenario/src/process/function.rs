@@ -69,7 +69,7 @@ pub trait ProcessFunction<T, Kind = Restarts>: 'static {
     }
 
     /// Returns the function if it is a command, which may have an image.
-    #[cfg(feature = "images")]
+    #[cfg(feature = "executables")]
     #[doc(hidden)]
     fn as_command(&self) -> Option<&super::Command> {
         None

@@ -28,7 +28,7 @@ pub trait Clients {
     /// Ends the rest of all clients if a flow has failed since a time. Its recovery may need them, as it may need a heartbeat.
     fn wake_after_failure(&self, since: Time);
     /// Returns whether one of the last passes of a flow has begun after a time, and has failed.
-    fn fail_since(&self, since: Time) -> bool;
+    fn have_failed_since(&self, since: Time) -> bool;
     /// Returns whether all flows have worked since a time, with at most a latency.
     fn work_since(&self, since: Time, latency: Duration) -> bool;
 }

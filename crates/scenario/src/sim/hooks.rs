@@ -66,7 +66,7 @@ impl RunHooks {
 
     /// Returns whether such a process is not ready yet.
     pub(crate) fn is_supervising(&self) -> bool {
-        self.supervisor.borrow().has_fault()
+        self.supervisor.borrow().is_active()
     }
 
     /// Adds the check of an invariant.

@@ -298,6 +298,10 @@ impl Sim {
         self.install_image(id, function.as_command());
         #[cfg(feature = "executables")]
         self.prepare_disk(id, function.preparation());
+        #[cfg(feature = "executables")]
+        if let Some(command) = function.as_command() {
+            self.hooks.platform.borrow_mut().settings.insert(id, command.settings());
+        }
         self.copy_files(id, function.files());
         self.declare_readiness(id, function.readiness());
         if function.is_hosted() {

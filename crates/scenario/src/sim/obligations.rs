@@ -242,9 +242,12 @@ impl Sim {
                 |it: &Outcome| it.is_met() && matches!(&it.fault.what, What::Upgrade(process, ..) if *process == name);
             let is_deployed = self.hooks.platform.borrow().record.starts.contains_key(&self.process_named(&name).0);
             ledger.record(Obligation::Upgrade, &name, is_deployed || faults.iter().any(installs), &|| {
-                format!(
-                    "the new release of {name} ran in no seed: add the fault `upgrade {name}`, or search with `auto`"
-                )
+                let other = if self.config.search.audit.is_some() {
+                    "let `auto` finish its deploys"
+                } else {
+                    "search with `auto`"
+                };
+                format!("the new release of {name} ran in no seed: add the fault `upgrade {name}`, or {other}")
             });
         }
     }

@@ -49,9 +49,34 @@ impl Sim {
                 has_children: programs.iter().any(|programs| !programs.children(process).is_empty()),
                 has_standby: standby.is_some(),
                 elects_successor: standby.is_some_and(|standby| standby.process.is_none()),
+                known_with_standby_by: standby.and_then(|standby| standby.process).map_or_default(|standby| {
+                    let world = self.run.world.borrow();
+                    let hosts = [process, standby].map(|server| &*world.processes.get(server).name);
+                    let lists_both = |settings: &[String]| settings.iter().any(|setting| lists(setting, hosts));
+                    let machines = platform.settings.iter().filter(|(_, settings)| lists_both(settings));
+                    machines.map(|(machine, _)| machine.0).collect()
+                }),
             };
             (process.0, machine)
         };
         self.processes().into_iter().take(self.declared_first).map(describe).collect()
+    }
+}
+
+/// Returns whether a setting has two `hosts` with a comma between them, as `postgres://user@a:5432,b/shop` does.
+fn lists(setting: &str, [one, other]: [&str; 2]) -> bool {
+    setting.split(['/', '@', '=', ' ', '?', ';']).any(|list| {
+        let has = |host| list.split(',').any(|address| address.split(':').next() == Some(host));
+        has(one) && has(other)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_one_list_with_both_hosts_counts() {
+        let lists = |setting| super::lists(setting, ["db", "db-standby"]);
+        assert!(["postgres://me:pw@db:5432,db-standby/shop", "host=db-standby,db user=me"].into_iter().all(lists));
+        assert!(!["postgres://db/shop,postgres://db-standby/shop", "db-standby,other"].into_iter().any(lists));
     }
 }

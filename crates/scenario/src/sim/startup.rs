@@ -332,7 +332,7 @@ impl Sim {
         let mut ended = None;
         let supervisor = &self.hooks.supervisor;
         let mut has_changed = || {
-            if supervisor.borrow().has_fault() {
+            if supervisor.borrow().is_active() {
                 return true;
             }
             conditions.retain(|process, conditions| conditions.deadline.is_none() || !conditions.hold(run, *process));
@@ -343,7 +343,7 @@ impl Sim {
         };
         let failed = match run_until(run, deadline, Until::Condition(&mut has_changed)) {
             Stop::Failed => return false,
-            _ if supervisor.borrow().has_fault() => None,
+            _ if supervisor.borrow().is_active() => None,
             Stop::Done => ended,
             Stop::Reached | Stop::Empty if is_cycle_next => return self.pass_cycle(),
             Stop::Reached | Stop::Empty => {

@@ -65,7 +65,7 @@ pub struct Postgres {
     login: Login,
 }
 
-/// The replication mode of a [`Postgres`] standby.
+/// The replication mode of a standby of [`Postgres`] or [`MariaDb`](crate::MariaDb).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replication {
     /// A commit returns when the standby has it on its disk. Without the standby, commits wait.

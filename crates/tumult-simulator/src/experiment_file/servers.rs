@@ -41,7 +41,7 @@ pub(super) struct Server {
     pub(super) guard: BTreeMap<String, Value>,
     /// etcd and NATS: the number of members. Multiple members are named `NAME-1`, `NAME-2` and so on.
     nodes: Option<NonZeroU8>,
-    /// Postgres: adds the machine `NAME-standby`.
+    /// Postgres and Mariadb: adds the machine `NAME-standby`.
     standby: Option<Standby>,
     /// Postgres and Mariadb: SQL that prepares the database.
     sql: Option<String>,
@@ -216,7 +216,7 @@ impl Server {
         for (name, is_set, kinds) in [
             ("nodes", self.nodes.is_some(), &[Etcd, Nats][..]),
             ("buckets", !self.buckets.is_empty(), &[S3]),
-            ("standby", self.standby.is_some(), &[Postgres]),
+            ("standby", self.standby.is_some(), &[Postgres, Mariadb]),
             ("sql", self.sql.is_some(), &[Postgres, Mariadb]),
             ("migrations", self.migrations.is_some(), &[Postgres]),
             ("migrate", self.migrate.is_some(), &[Postgres, Mariadb]),
@@ -316,12 +316,15 @@ impl Server {
         }
     }
 
-    fn postgres(&self) -> Postgres {
-        let standby = self.standby.map(|standby| match standby {
+    fn replication(&self) -> Option<Replication> {
+        self.standby.map(|standby| match standby {
             Standby::Synchronous => Replication::Synchronous,
             Standby::Asynchronous => Replication::Asynchronous,
-        });
-        let server = standby.into_iter().fold(Postgres::new(&self.name), Postgres::standby);
+        })
+    }
+
+    fn postgres(&self) -> Postgres {
+        let server = self.replication().into_iter().fold(Postgres::new(&self.name), Postgres::standby);
         let server = self.user.iter().fold(server, Postgres::user);
         let server = self.password.iter().fold(server, Postgres::password);
         let server = self.database.iter().fold(server, Postgres::database);
@@ -332,7 +335,8 @@ impl Server {
     }
 
     fn mariadb(&self) -> MariaDb {
-        let server = self.database.iter().fold(MariaDb::new(&self.name), MariaDb::database);
+        let server = self.replication().into_iter().fold(MariaDb::new(&self.name), MariaDb::standby);
+        let server = self.database.iter().fold(server, MariaDb::database);
         let server = self.migrate.iter().fold(server, |server, words| server.migrate(&self.project, &words.0));
         self.migrate_env.iter().fold(server, |server, (name, value)| server.migrate_env(*name, value))
     }

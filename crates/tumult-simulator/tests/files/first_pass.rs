@@ -5,7 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 
 use crate::auto::{FAIL_FAST, assert_clean, cases, findings, notes, search};
-use crate::{Ran, changed, command, folder_with, races, run, run_in};
+use crate::{Ran, changed, command, folder_with, operations, races, run, run_in};
 
 /// The search ends after one case, however slow the machine is.
 const BRIEFLY: [(&str, &str); 4] =
@@ -64,6 +64,11 @@ fn kill_comes_between_the_commits_of_one_request() {
 }
 
 #[test]
+fn write_fails_before_it_arrives() {
+    assert_first_pass_finds(&operations::file("swallows", ""), ("LOST_EFFECT", "the connection breaks before"));
+}
+
+#[test]
 fn synced_append_is_torn() {
     assert_first_pass_finds(&notes("history"), ("NO_RECOVERY", "a record is torn"));
     assert_clean(&search(&notes("history lenient"), &[]));
@@ -81,8 +86,8 @@ fn insertion_races_although_an_update_of_its_table_follows() {
 fn client_disconnects_before_and_during_the_commit_of_its_request() {
     let text = changed(&races::file("order/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
     let ran = search(&changed(&text, "title = 'races'", "title = 'notes'"), &BRIEFLY);
-    // The other two lose the replies to the commit and to the request.
-    assert_eq!(first_pass(&ran, "requests", "POST /order/"), 2 + 2, "{}", findings(&ran));
+    // The others lose the commit, its reply, and the reply to the request.
+    assert_eq!(first_pass(&ran, "requests", "POST /order/"), 2 + 3, "{}", findings(&ran));
 }
 
 #[test]
@@ -119,17 +124,17 @@ const FUNCTION: &str = "CREATE TABLE beats (n int); CREATE FUNCTION beat() RETUR
 
 #[test]
 fn poll_that_takes_a_job_counts_beside_one_that_finds_none() {
-    assert_eq!(faults_of_worker("UPDATE jobs SET done = true WHERE NOT done"), 2 * 3);
+    assert_eq!(faults_of_worker("UPDATE jobs SET done = true WHERE NOT done"), 1 + 2 * 3);
 }
 
 #[test]
 fn worker_stalls_if_it_has_a_peer() {
-    assert_eq!(faults_among("['worker', 'peer']", "SELECT beat()"), 3 + 1);
+    assert_eq!(faults_among("['worker', 'peer']", "SELECT beat()"), 4 + 1);
 }
 
 #[test]
 fn query_counts_as_a_write_if_its_server_syncs() {
-    assert_eq!(["SELECT beat()", "SELECT now()"].map(faults_of_worker), [3, 0]);
+    assert_eq!(["SELECT beat()", "SELECT now()"].map(faults_of_worker), [4, 0]);
 }
 
 #[test]

@@ -4,8 +4,15 @@ sticky    keeps a connection to a server that has become a replica
 abrupt    serves in a child, which exits at once if it gets SIGTERM itself
 leases    takes a lease during each write, and queues the notes whose lease has been left behind
 careless  queues such a note even if another request has removed its lease first
+swallows  reports success if the connection breaks during a write
+refusals  tries the next host of an argument such as `db,db-replica-1` only if the primary refuses the connection
+ticks     counts the seconds in the background
+fragile   stops doing that at the first error
+copies    copies the text of the previous note into a table
+escapes   stores that text in another form, which only it can read
 """
-import os, signal, socket, sys, time
+import os, signal, socket, sqlite3, sys, time
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock, Thread
 
@@ -24,10 +31,18 @@ def read(stream):
     return rest
 
 
+def connect():
+    *first, last = next((option for option in options if "," in option), "db").split(",")
+    for host in first:
+        with suppress(ConnectionRefusedError if "refusals" in options else OSError):
+            return socket.create_connection((host, 6379), 0.5)
+    return socket.create_connection((last, 6379), 0.5)
+
+
 def call(line):
     with lock:
         stream = idle.pop() if idle else None
-    stream = stream or socket.create_connection(("db", 6379), 0.5).makefile("rwb")
+    stream = stream or connect().makefile("rwb")
     try:
         stream.write(f"{line}\r\n".encode())
         stream.flush()
@@ -39,7 +54,26 @@ def call(line):
     return reply
 
 
+def tick():
+    while True:
+        time.sleep(0.5)
+        try:
+            call("INCR ticks")
+        except () if "fragile" in options else (OSError, RuntimeError):
+            pass
+
+
+def copy(n):
+    form = "a%2Dnote" if "escapes" in options else "a-note"
+    text = (call(f"GETSET last {form}") or form).replace(form, "a-note")
+    with sqlite3.connect("/copies.db") as table:
+        table.execute("CREATE TABLE IF NOT EXISTS copies (n PRIMARY KEY, text)")
+        table.execute("REPLACE INTO copies VALUES (?, ?)", (f"note {n}", text))
+
+
 def write(n):
+    if "copies" in options:
+        copy(n)
     if "leases" not in options:
         return call(f"SET {PREFIX}:{n} text")
     for stale in call(f"ZRANGEBYSCORE leases 0 {time.time() - 20:.0f}"):
@@ -57,7 +91,7 @@ class Notes(BaseHTTPRequestHandler):
             text = work(self.path[1:])
             status = 200 if text else 404
         except (OSError, RuntimeError) as error:
-            status, text = 503, str(error)
+            status, text = 200 if "swallows" in options and work is write else 503, str(error)
         self.send_response(status)
         self.end_headers()
         self.wfile.write((text or "").encode())
@@ -86,5 +120,7 @@ if "abrupt" in options:
     signal.signal(signal.SIGUSR1, drain)
 else:
     signal.signal(signal.SIGTERM, drain)
+if "ticks" in options:
+    Thread(target=tick, daemon=True).start()
 server.serve_forever()
 server.server_close()

@@ -10,7 +10,7 @@ use crate::{Ran, changed, folder_with, run, run_in};
 const SCRIPT: &str = include_str!("operations.py");
 const DEPLOY: (&str, &str) = ("TUMULT_FOCUS", "deploy");
 
-fn file(options: &str, server: &str) -> String {
+pub(crate) fn file(options: &str, server: &str) -> String {
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/operations.py");
     format!(
         "title = 'notes'\nseeds = 1\nphases.during = '4s'\n\
@@ -34,19 +34,50 @@ fn writes_must_resume_after_each_kind_of_failover() {
     let outages = |options| {
         let ran = search(&file(options, ", replicas = 1"), &[("TUMULT_FOCUS", "SET")]);
         assert!(findings(&ran)["coverage"].to_string().contains("failover db silent"), "{}", ran.report);
+        let is_name_kept = findings(&ran)["coverage"].to_string().contains("failover db keeps-name");
+        assert_eq!(is_name_kept, options.contains(','), "{}", ran.report);
         conditions(&ran, "NO_RECOVERY")
     };
     assert_eq!(outages(""), [""; 0]);
     let found = outages("sticky");
     assert!(matches!(&found[..], [only] if only.starts_with("db fails over and becomes read-only")), "{found:?}");
+    assert_eq!(outages("db,db-replica-1"), [""; 0]);
+    let found = outages("db,db-replica-1 refusals");
+    assert!(matches!(&found[..], [only] if only.contains("keeps its name")), "{found:?}");
+}
+
+#[test]
+fn periodic_write_must_go_on_after_a_fault() {
+    let run = |options| search(&file(options, ""), &[("TUMULT_FOCUS", "SET"), FAIL_FAST]);
+    run("ticks fragile").assert_finding("NO_RECOVERY the periodic write to `ticks` has stopped", "none has been sent");
+    run("ticks").assert_finding("", "");
+}
+
+#[test]
+fn deploy_may_remove_a_periodic_write_but_must_not_misread_a_value() {
+    let deploy = |new: &str| {
+        let upgrade = format!("upgrade = 'python3 -S app.py {new}'\nready.port");
+        search(&changed(&file("copies ticks", ""), "ready.port", &upgrade), &[DEPLOY, FAIL_FAST])
+    };
+    deploy("copies").assert_finding("", "");
+    deploy("copies escapes").assert_finding("WRONG_EFFECT `copies.db:copies` has another value", "a%2Dnote");
 }
 
 #[test]
 fn failover_promotes_the_real_standby_of_postgres() {
+    assert_standby_is_promoted("postgres");
+}
+
+#[test]
+fn failover_promotes_the_real_standby_of_mariadb() {
+    assert_standby_is_promoted("mariadb");
+}
+
+fn assert_standby_is_promoted(kind: &str) {
     let text = |fault: &str| {
         format!(
             "title = 'failover'\nseeds = 1\nfaults = ['at 1s failover db {fault}']\nphases = {{ warmup = '0s', baseline = '3s', during = '2s' }}\n\
-             servers = [{{ name = 'db', kind = 'postgres', standby = 'synchronous', sql = 'CREATE TABLE t (n int)' }}]\n\
+             servers = [{{ name = 'db', kind = '{kind}', standby = 'synchronous', sql = 'CREATE TABLE t (n int)' }}]\n\
              [[workload]]\nname = 'user'\nevery = '1s'\nrequest.sql = 'INSERT INTO t VALUES ({{n}})'\n\
              verify = {{ sql = 'SELECT count(*) FROM t WHERE n = {{n}}', expect = '1' }}\n\
              [[hypotheses]]\ntitle = 'writes resume'\nof = 'user'\nmin = 1\nwhen = ['after']\n"
@@ -60,7 +91,7 @@ fn failover_promotes_the_real_standby_of_postgres() {
     run("failover.toml", throughout, &[]).assert_fails_with(&["writes resume"]);
     let alone = changed(&text("refuses"), "standby = 'synchronous', ", "");
     run("failover.toml", alone, &[])
-        .assert_fails_with(&["was skipped: it needs a preset of PostgreSQL with a standby"]);
+        .assert_fails_with(&["was skipped: it needs a preset of PostgreSQL or MariaDB with a standby"]);
 }
 
 #[test]

@@ -24,10 +24,11 @@ pub const CHECKS: [&str; 6] = [NO_RECOVERY, LOST_EFFECT, WRONG_EFFECT, PARTIAL_E
 pub(in crate::search) const CATCH_ALLS: [&str; 2] = [FAILED_TEST.0, UNPLANNED.0];
 
 /// Each sign with its check and its title, which has at most one of its facts.
-const TITLES: [(Sign, &str, &str); 23] = [
+const TITLES: [(Sign, &str, &str); 24] = [
     (Sign::Down, NO_RECOVERY, "{machine} stays down"),
     (Sign::Outage, NO_RECOVERY, "`{operation}` keeps failing"),
     (Sign::SlowRecovery, NO_RECOVERY, "`{operation}` recovers slowly"),
+    (Sign::Stalled, NO_RECOVERY, "the periodic write to `{data}` has stopped"),
     (Sign::Unreadable, LOST_EFFECT, "`{data}` cannot read an acknowledged write"),
     (Sign::NotShown, LOST_EFFECT, "`{data}` does not reflect an acknowledged write"),
     (Sign::Missing, LOST_EFFECT, "an acknowledged request lacks its `{data}`"),

@@ -17,7 +17,7 @@ impl Injector {
         let result = match operation {
             _ if self.is_operating() => Err("another `deploy`, `failover` or `keep-busy` is under way"),
             Operation::Failover(primary, _) if !platform.standbys.contains_key(primary) => {
-                Err("it needs a preset of PostgreSQL with a standby, or one of Redis with a replica")
+                Err("it needs a preset of PostgreSQL or MariaDB with a standby, or one of Redis with a replica")
             }
             Operation::Failover(primary, _) if !world.processes.get(*primary).is_alive() => Err("the primary is down"),
             _ => Ok(String::new()),

@@ -35,7 +35,7 @@ impl Injector {
                 let world = &mut run.world.borrow_mut();
                 caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
             }
-            Some(Action::StopChildren(machine)) if self.outcomes[n].is_active() => {
+            Some(Action::ShutDownChildren(machine)) if self.outcomes[n].is_active() => {
                 let signal = run.world.borrow().processes.get(machine).stop_signal.cast_signed();
                 let programs = run.programs.borrow().clone()?;
                 for (child, _) in programs.children(machine) {

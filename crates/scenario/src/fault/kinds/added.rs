@@ -235,7 +235,7 @@ family! {
         draw: |d| What::ShutdownAll(d.target(), whole_ms(d.lasts / 4)),
         effects: |m| {
             m.shut_down(*process, *grace);
-            m.action = Some(Action::StopChildren(*process));
+            m.action = Some(Action::ShutDownChildren(*process));
         },
         harm: Harm::Down(process),
         /// Behaves like [`shutdown`](Self::shutdown), but also sends the signal to all children, as systemd and Heroku do.

@@ -135,7 +135,7 @@ pub(crate) const ROLLOUT: Form<Rollout> = Form {
     },
 };
 pub(crate) const OLD_PRIMARY: Form<OldPrimary> = Form::new(
-    "the state of the old primary: `refuses`, `silent` or `read-only`",
+    "the state of the old primary: `refuses`, `silent`, `read-only` or `keeps-name`",
     |t, expected| t.word(expected, old_primary),
     |fate| OldPrimary::WORDS[*fate as usize].1.into(),
 );
@@ -269,7 +269,9 @@ fn name_failure(word: &str) -> Result<NameFailure, String> {
 
 fn old_primary(word: &str) -> Result<OldPrimary, String> {
     let found = OldPrimary::WORDS.into_iter().find(|(_, own)| *own == word);
-    found.map(|(fate, _)| fate).ok_or_else(|| "unknown state: expected `refuses`, `silent` or `read-only`".into())
+    found
+        .map(|(fate, _)| fate)
+        .ok_or_else(|| "unknown state: expected `refuses`, `silent`, `read-only` or `keeps-name`".into())
 }
 
 fn signal(word: &str) -> Result<Signal, String> {

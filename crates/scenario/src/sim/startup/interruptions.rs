@@ -65,7 +65,7 @@ impl Sim {
 
     /// Returns whether one of these faults has occurred.
     pub(crate) fn is_interrupted(&self) -> bool {
-        self.hooks.supervisor.borrow().has_fault()
+        self.hooks.supervisor.borrow().is_active()
     }
 
     /// Runs an interrupted start-up for one interval, and then until no fault is active. Returns false if the run has failed.

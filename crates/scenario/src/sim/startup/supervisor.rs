@@ -29,8 +29,8 @@ type Waiting = VecMap<Process, Conditions>;
 #[derive(Default)]
 pub(in crate::sim) struct Supervisor {
     declared: VecMap<Process, Readiness>,
-    /// Whether a fault has interrupted a start, until all processes are ready.
-    has_fault: bool,
+    /// Whether it waits for a start that a fault has interrupted, or that a deploy has begun.
+    is_active: bool,
     starts: VecMap<Process, Start>,
     /// The start-up keeps its own conditions.
     new_releases: Waiting,
@@ -60,8 +60,8 @@ impl Supervisor {
         self.declared = all.iter().map(|(process, conditions)| (*process, conditions.declared.clone())).collect();
     }
 
-    pub(in crate::sim) const fn has_fault(&self) -> bool {
-        self.has_fault
+    pub(in crate::sim) const fn is_active(&self) -> bool {
+        self.is_active
     }
 
     /// Returns whether a crash was a failed attempt to start, which the supervisor judges itself. A segfault is a bug anyway.
@@ -79,7 +79,7 @@ impl Supervisor {
             for (process, required) in started {
                 self.add(run, process, required);
             }
-            self.has_fault = true;
+            self.is_active = true;
         } else if self.is_starting_new_release(run, hit) {
             self.has_interrupted_release = true;
             self.watch_release(run, hooks, sender);
@@ -111,7 +111,7 @@ impl Supervisor {
     /// Begins its work for a process that has just lost power during the start-up.
     pub(super) fn take_over(&mut self, run: &Run, process: Process, required: Readiness) {
         self.add(run, process, required);
-        self.has_fault = true;
+        self.is_active = true;
     }
 
     fn is_starting_new_release(&self, run: &Run, Hit { sender, was_serving, .. }: Hit<'_>) -> bool {
@@ -163,7 +163,7 @@ impl Supervisor {
 
     /// Ends its work, because all processes are ready.
     pub(super) fn dismiss(&mut self, run: &Run) {
-        self.has_fault = false;
+        self.is_active = false;
         for (process, start) in std::mem::take(&mut self.starts) {
             run.world.borrow_mut().processes.get_mut(process).restart_policy = start.policy;
         }
@@ -269,7 +269,7 @@ impl Sim {
     pub(in crate::sim) fn await_new_releases(&mut self) {
         if self.is_interrupted() && !self.has_failed() {
             let hooks = std::rc::Rc::clone(&self.hooks);
-            self.execute(Time::MAX, Until::Condition(&mut || !hooks.supervisor.borrow().has_fault()));
+            self.execute(Time::MAX, Until::Condition(&mut || !hooks.supervisor.borrow().is_active()));
         }
         let was_interrupted = self.hooks.supervisor.borrow().has_interrupted_release;
         self.read_remains(StartKind::Upgrade, was_interrupted);

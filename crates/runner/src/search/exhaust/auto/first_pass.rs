@@ -7,6 +7,8 @@ use tumult_base::VecSet;
 /// The faults that each write gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::search::exhaust) enum BasicFault {
+    /// The write does not arrive, and its caller gets an error.
+    LostRequest,
     /// The write may have taken effect, but its caller does not learn that.
     LostReply,
     /// The client goes away, which cancels the handler in many frameworks.

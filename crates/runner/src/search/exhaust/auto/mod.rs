@@ -249,9 +249,13 @@ impl Auto<'_> {
     fn show_next_case(&self) {
         let (tried, Schedule { cases, first_pass, .. }) = (self.done.tried, self.schedule);
         let Some(case) = cases.get(tried) else { return };
-        let (phase, all) =
-            if case.is_in_first_pass { ("first pass", *first_pass) } else { ("second pass", cases.len()) };
-        let text = format!("{phase}, case {} of {all} (if {})", tried + 1, case.condition);
+        // The second pass has thousands of random cases, which only fill the time.
+        let (place, all) = if case.is_in_first_pass {
+            (format!("first pass, case {} of {first_pass}", tried + 1), *first_pass)
+        } else {
+            (format!("second pass, case {}", tried + 1), cases.len())
+        };
+        let text = format!("{place} (if {})", case.condition);
         let rest = self.clock.deadline().saturating_duration_since(Instant::now());
         let rest = (!case.is_in_first_pass || !self.clock.finishes_first_pass()).then_some(rest);
         self.search.state.describe(text, self.schedule.time_until(all, &self.done).into_iter().chain(rest).min());

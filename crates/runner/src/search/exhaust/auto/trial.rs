@@ -152,7 +152,7 @@ impl<'a> Examiner<'a> {
         // Different bugs violate one invariant, but rarely end in the same crash or outage.
         let defect = defect_of(run, failure);
         let is_ambiguous = failure.invariant().is_some_and(|id| !CATCH_ALLS.contains(&id))
-            && defect.as_ref().is_none_or(|defect| !matches!(defect.sign, Sign::Down | Sign::Outage));
+            && defect.as_ref().is_none_or(|defect| !matches!(defect.sign, Sign::Down | Sign::Outage | Sign::Stalled));
         let (check, text) = match &failure.cause {
             Cause::NotReady { what, said } => (Some(NO_RECOVERY), format!("{NO_RECOVERY} {what}\n{said}")),
             Cause::Violation { id, title, .. } if plain_checks::ALL.contains(&(id, title)) => {

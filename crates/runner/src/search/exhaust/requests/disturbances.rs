@@ -54,6 +54,7 @@ impl Place {
         let When::On(condition) = &fault.when else { return None };
         let fault = match fault.what {
             What::Disconnect(_) if condition.pattern()?.reply.is_some() => BasicFault::LostReply,
+            What::Disconnect(_) if !fault.is_of_startup() => BasicFault::LostRequest,
             What::Cancel(_) => BasicFault::LostReply,
             // The first call of a request counts too, because nothing has taken effect there that could excuse a refused retry.
             What::Reset(_) => {

@@ -57,18 +57,27 @@ pub(super) struct Anomaly {
     pub(super) process: Option<String>,
     /// The data that differs.
     pub(super) item: Option<Item>,
+    /// Whether texts stand in the place of other texts, which no further attempt of an operation explains.
+    pub(super) is_replacement: bool,
 }
 
 impl Anomaly {
     /// Creates one that fails the run.
     pub(super) const fn new(defect: Defect, what: String) -> Self {
-        Self { defect, what, review: None, at: None, process: None, item: None }
+        Self { defect, what, review: None, at: None, process: None, item: None, is_replacement: false }
     }
 
     /// Lists it for review under its title, unless it `is_reliable`.
     pub(super) fn listed_unless(self, is_reliable: bool) -> Self {
         let (_, title) = heading(&self.defect);
         if is_reliable { self } else { Self { what: format!("{title}: {}", self.what), review: Some(title), ..self } }
+    }
+
+    /// Lets it fail the run after all, without the title that [`listed_unless`](Self::listed_unless) has added.
+    pub(super) fn confirm(&mut self) {
+        if let Some(title) = self.review.take() {
+            self.what = self.what.replacen(&format!("{title}: "), "", 1);
+        }
     }
 }
 
@@ -133,7 +142,7 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
         findings.extend(own_failures(run).map(|failure| (failure, None)));
     }
     let mut items = vec![];
-    for Anomaly { defect, what, review, at, process, item } in anomalies {
+    for Anomaly { defect, what, review, at, process, item, .. } in anomalies {
         if let Some(subject) = review {
             run.listing.observations.item = item.filter(|_| run.failure.is_none());
             run.ledger.miss(Obligation::Outcome, &subject, &|| what.clone());

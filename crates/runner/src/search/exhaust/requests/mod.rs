@@ -6,7 +6,8 @@
 //! same requests, and `auto` adds the faults of `operations`, `deploys` and `recoveries`.
 //!
 //! The `judge` has the oracle compare what a run has `observed` with its `references`. These come from the `audit` of a workload,
-//! from `starts`, from `races`, and from the `test_runs` of a plain test, whose `retries` the command inspects.
+//! from `starts`, from `races`, and from the `test_runs` of a plain test, whose `retries` the command inspects. It also
+//! knows the `timing` of a system's effects, and its `periodic` writes.
 
 pub(super) mod audit;
 mod causes;
@@ -19,6 +20,7 @@ mod judge;
 mod observed;
 mod operations;
 mod order;
+mod periodic;
 mod plain_test;
 mod races;
 pub(super) mod recoveries;

@@ -95,9 +95,16 @@ impl Finder<'_> {
                 ("the receiver fails over and refuses connections after", OldPrimary::Refuses),
                 ("the receiver fails over and stays silent after", OldPrimary::Silent),
                 ("the receiver fails over and becomes read-only after", OldPrimary::ReadOnly),
+                ("the receiver fails over, stays silent and keeps its name after", OldPrimary::KeepsName),
             ];
-            let possible =
-                fates.into_iter().filter(|(_, fate)| !machine.elects_successor || *fate != OldPrimary::ReadOnly);
+            let mut writers = own().filter(is_of_service).filter(|request| request.write.is_some()).peekable();
+            let is_standby_known = writers.peek().is_some()
+                && writers.all(|request| machine.known_with_standby_by.contains(&request.exchange.sender));
+            let possible = fates.into_iter().filter(|(_, fate)| match fate {
+                OldPrimary::ReadOnly => !machine.elects_successor,
+                OldPrimary::KeepsName => is_standby_known,
+                _ => true,
+            });
             let condition = self.requests.condition(request, Moment::Reply);
             let faults = possible.map(|(words, fate)| {
                 self.disturbance(words, condition.clone(), What::Failover(self.requests.name(primary), fate), None)

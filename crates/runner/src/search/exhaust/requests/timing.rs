@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::periodic::{self, Intervals};
 use super::references::{References, run_plainly, unrecorded};
 use super::shape::main_message;
 use crate::search::exhaust::plain;
@@ -32,6 +33,7 @@ struct Learned {
     timing: Timing,
     /// The places whose data vanishes, each with a time that it is known to outlast.
     vanishing: Vec<(oracle::Place, Duration)>,
+    intervals: Intervals,
 }
 
 impl Learned {
@@ -62,6 +64,11 @@ impl Timings {
         run: &RunOutcome,
     ) -> Option<Box<Timing>> {
         fitted(self.learned(runner, config, run)?.timing, run)
+    }
+
+    /// Returns the periodic writes of a system.
+    pub(super) fn intervals(&self, runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome) -> Option<Intervals> {
+        Some(self.learned(runner, config, run)?.intervals)
     }
 
     /// Returns the places whose data can be gone before the first look of an audit.
@@ -120,6 +127,10 @@ const fn time(sample: usize) -> Duration {
     Duration::from_secs(TIMES[sample])
 }
 
+fn times() -> Vec<Duration> {
+    (0..TIMES.len()).map(time).collect()
+}
+
 struct Survey<'a> {
     runner: &'a Runner<'a>,
     config: &'a SimConfig,
@@ -148,9 +159,15 @@ impl Survey<'_> {
     }
 
     fn learn(&self) -> Option<Learned> {
-        let times = || (0..TIMES.len()).map(time).collect();
         let busy = self.run(Some(Duration::ZERO), times())?;
-        let (mut changes, samples) = (changes_of(&busy), &busy.listing.observations.samples);
+        let samples = &busy.listing.observations.samples;
+        let intervals = periodic::intervals(&busy, &(samples.first()?.period.end..samples.last()?.period.start));
+        Some(Learned { intervals, ..self.learn_changes(&busy).unwrap_or_default() })
+    }
+
+    /// Learns from the samples of the run with one pass.
+    fn learn_changes(&self, busy: &RunOutcome) -> Option<Learned> {
+        let (mut changes, samples) = (changes_of(busy), &busy.listing.observations.samples);
         // Such a place shows a clock, or records the reads.
         changes.retain(|_, indices| indices.len() < TIMES.len() - 1);
         if changes.is_empty() {

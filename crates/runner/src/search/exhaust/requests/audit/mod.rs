@@ -125,7 +125,7 @@ impl Judge {
             && run.failure.as_ref().is_none_or(is_whole)
             && run.plan.iter().any(PlannedFault::is_searched);
         let Some(audit) = config.search.audit.filter(|_| is_due) else { return };
-        let config = undisturbed(config);
+        let (disturbed, mut config) = (config, undisturbed(config));
         let key = usual_settings(&config, run);
         let Some(usual) = self.usual.get(key.clone(), || Usual::of(&run_plainly(runner, &key))) else {
             let why = || "a run was not compared with the undisturbed one, which fails if it lasts longer".into();
@@ -143,16 +143,25 @@ impl Judge {
             return record(runner, run, outage.into_iter().collect());
         }
         // Whatever differs between the two releases is no evidence against their deploy.
-        let mut config = config;
         config.search.starts_new_release = !run.listing.operations.starts.is_empty();
-        // No reference has the requests of a busy connection, which a service may log or count.
-        anomalies.extend(if run.plan.iter().any(|fault| fault.what.kind() == FaultKind::KeepBusy) {
-            vec![]
-        } else if usual.state.is_none() {
-            self.compare((runner, &config), audit, &usual, run)
-        } else {
-            self.compare_whole((runner, &config), &usual, &flows, run)
-        });
+        let differences = |run: &mut RunOutcome| {
+            // No reference has the requests of a busy connection, which a service may log or count.
+            if run.plan.iter().any(|fault| fault.what.kind() == FaultKind::KeepBusy) {
+                vec![]
+            } else if usual.state.is_none() {
+                self.compare((runner, &config), audit, &usual, run)
+            } else {
+                self.compare_whole((runner, &config), &usual, &flows::of(run), run)
+            }
+        };
+        anomalies.extend(differences(run));
+        if audit == Audit::Patient {
+            operations::blame_deploy(disturbed, &mut anomalies, |other| differences(&mut run_plainly(runner, other)));
+        }
+        // Lost work is the better evidence of a worker that has stopped.
+        if anomalies.iter().all(|anomaly| anomaly.review.is_some()) && run.failure.is_none() {
+            anomalies.extend(self.stalled_write((runner, &config), audit, run));
+        }
         operations::blame_replication(run, &mut anomalies);
         anomalies.extend(operations::of_shutdown(run));
         // The clients record the data that they could not read back.

@@ -7,9 +7,9 @@ use tumult_base::judge::Obligation;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::audit::{Item, Shutdown};
 use tumult_scenario::defect::{Defect, Sign};
-use tumult_scenario::fault::FaultKind;
+use tumult_scenario::fault::{FaultKind, PlannedFault, Rollout, What};
 use tumult_scenario::requests::Exchange;
-use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
 const ASYNCHRONOUS: &str = "asynchronous replication has lost a write in a failover";
 
@@ -44,6 +44,27 @@ pub(super) fn of_shutdown(run: &RunOutcome) -> Vec<Anomaly> {
         Anomaly { item: Some(item), ..anomaly(Sign::Dropped, what) }.listed_unless(*is_handled && has_had_time)
     };
     dropped.map(describe).into_iter().collect()
+}
+
+/// Fails a deploy for each listed value, such as a misread field of a job, that restarts of the old release leave as usual.
+/// The settings are those of the run, and `differences` judges another one.
+pub(super) fn blame_deploy(
+    config: &SimConfig,
+    anomalies: &mut [Anomaly],
+    differences: impl FnOnce(&SimConfig) -> Vec<Anomaly>,
+) {
+    let is_suspect = |anomaly: &Anomaly| anomaly.review.is_some() && anomaly.is_replacement;
+    let (mut searched, mut faults): (Vec<PlannedFault>, Vec<PlannedFault>) =
+        config.plan.iter().flatten().cloned().partition(PlannedFault::is_searched);
+    let [PlannedFault { what: What::Deploy(_, rollout), .. }] = &mut searched[..] else { return };
+    if std::mem::replace(rollout, Rollout::Unchanged) == Rollout::Unchanged || !anomalies.iter().any(is_suspect) {
+        return;
+    }
+    faults.append(&mut searched);
+    let restarts = SimConfig { plan: faults.try_into().ok(), ..config.clone() };
+    let usual = differences(&restarts);
+    let is_new = |anomaly: &Anomaly| usual.iter().all(|other| other.defect.data != anomaly.defect.data);
+    anomalies.iter_mut().filter(|anomaly| is_suspect(anomaly) && is_new(anomaly)).for_each(Anomaly::confirm);
 }
 
 /// Only lists a loss after a failover to a standby that need not have had all writes.

@@ -71,7 +71,8 @@ impl Wording<'_> {
             Some((question.operation.client, pass.sent.get(step).or(pass.sent.last())?.clone()))
         });
         let item = Some(Item { request, ..item_of(difference) });
-        Anomaly { item, ..Anomaly::new(defect, what) }.listed_unless(is_reliable)
+        let is_replacement = sign == Sign::OtherValue && difference.replaces_texts();
+        Anomaly { item, is_replacement, ..Anomaly::new(defect, what) }.listed_unless(is_reliable)
     }
 
     fn pass(&self, question: Question) -> Option<&Pass> {
