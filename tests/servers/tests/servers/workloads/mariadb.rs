@@ -22,6 +22,8 @@ fn repeatable_read_is_no_snapshot_isolation() {
 #[test]
 fn commits_without_a_sync_are_lost_in_a_power_loss() {
     let lossy = MariaDb::new("db").option("innodb_flush_log_at_trx_commit", 0);
+    // A table in a file of its own would vanish with that unsynced file, and the server could not start.
+    let lossy = lossy.option("innodb_file_per_table", "OFF");
     assert_power_loss_is_found(|sim| lossy.declare(sim), &[Kind::Register, Kind::Set]);
 }
 
