@@ -100,7 +100,7 @@ fn with_phases(x: &mut Experiment<'_>) {
 #[tumult_sim::test(search = "auto", seeds = 1)]
 #[ignore = "another test runs it"]
 fn writes_with_get(sim: &mut Sim) {
-    notes::declare(sim);
+    declare(sim);
     sim.flow("author", async |n| {
         send(Method::GET, &format!("/notes/{n}/set/text{n}"), "").await?;
         send(Method::GET, &format!("/notes/{n}"), "").await.map(drop)

@@ -98,7 +98,7 @@ impl Operator {
                 || now() >= since + WAIT_MAX
         };
         self.until(|| {
-            servers.iter().for_each(|server| back_off(*server, since));
+            back_off(servers, since);
             works() || is_hopeless()
         })
         .await;
@@ -106,12 +106,16 @@ impl Operator {
     }
 }
 
-/// Slows down the restarts of a server that keeps ending `since` a time, as an orchestrator does.
-fn back_off(server: ProcessId, since: Time) {
+/// Slows down the restarts of the `servers` that keep ending `since` a time, as an orchestrator does.
+fn back_off(servers: &[ProcessId], since: Time) {
     with(|world| {
-        let ended = world.processes.ended_incarnations().iter();
-        let crashes = ended.filter(|incarnation| incarnation.process == server && incarnation.from >= since).count();
-        let policy = world.processes.get_mut(server).restart_policy.iter_mut();
-        policy.filter(|_| crashes >= CRASHES).for_each(|policy| policy.delay = policy.delay.max(BACKOFF));
+        for &server in servers {
+            let ended = world.processes.ended_incarnations().iter();
+            if ended.filter(|ended| ended.process == server && ended.from >= since).count() >= CRASHES
+                && let Some(policy) = &mut world.processes.get_mut(server).restart_policy
+            {
+                policy.delay = policy.delay.max(BACKOFF);
+            }
+        }
     });
 }

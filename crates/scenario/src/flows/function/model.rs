@@ -16,6 +16,7 @@ const CREDENTIALS: [&str; 5] = ["auth", "cookie", "token", "session", "api-key"]
 pub(crate) struct Model(pub(super) Vec<UsualStep>);
 
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "these facts are independent")]
 pub(super) struct UsualStep {
     /// Its call in the second pass.
     call: Call,
