@@ -1,5 +1,6 @@
 """A service that keeps a file for each note. The arguments select variants."""
 
+import _signal
 import _socket
 import os
 import sys
@@ -108,6 +109,8 @@ listener.bind((b"0.0.0.0", 8000))
 listener.listen(64)
 while True:
     descriptor, _ = listener._accept()
+    if "drains" in OPTIONS:
+        _signal.pthread_sigmask(_signal.SIG_BLOCK, [_signal.SIGTERM])
     try:
         request = os.read(descriptor, 4096).decode()
         method, path = request.split()[:2]
@@ -119,3 +122,5 @@ while True:
     except (ConnectionError, ValueError):
         pass
     os.close(descriptor)
+    if "drains" in OPTIONS:
+        _signal.pthread_sigmask(_signal.SIG_UNBLOCK, [_signal.SIGTERM])

@@ -32,7 +32,7 @@ fn write_stays_with_the_flow_that_reads_it() {
         )
     };
     search(&file("unsynced"), &[FAIL_FAST]).assert_finding("LOST_EFFECT", "`GET /list/memo`");
-    assert_clean(&search(&file(""), &[]));
+    assert_clean(&search(&file("drains"), &[]));
 }
 
 #[test]
@@ -52,5 +52,5 @@ fn second_pass_finds_a_refused_commit_that_blocks_another_flow() {
 fn flow_may_need_another_one_to_recover() {
     let beat = "[{ http = 'http://web:8000/beat/one' }]";
     let agent = format!("[[workload]]\nname = 'agent'\nevery = '1s'\nsetup = {beat}\nrequest = {beat}\n");
-    assert_clean(&search(&(notes("agents") + &agent), &[]));
+    assert_clean(&search(&(notes("agents drains") + &agent), &[]));
 }
