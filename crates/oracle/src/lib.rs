@@ -5,7 +5,8 @@
 //!
 //! A [`Schedule`] describes such a run, and the caller returns its [`Observation`]. A few short ones yield the [`Profile`] of
 //! a system: its `noise`, and the places that each write changes. [`judge()`] looks for the `nearest` reference of a
-//! [`History`], with a `guess` if there are many, and turns each `mismatch` with it into a [`Difference`].
+//! [`History`], with a `guess` if there are many, and turns each `mismatch` with it into a [`Difference`]. After a deploy,
+//! a reply must be that of one of the `releases`.
 //!
 //! Other work has fewer references. A [`Race`] has the serial orders of its two sides. A start, a retried write and the work of
 //! a client that follows no schedule can only be repeated whole, which yields a [`Baseline`].
@@ -26,6 +27,7 @@ mod noise;
 mod observation;
 mod profile;
 pub mod race;
+mod releases;
 #[cfg(test)]
 mod retry_tests;
 mod schedule;
@@ -40,6 +42,7 @@ pub use noise::Row;
 pub use observation::{Answer, Observation, Place, Question, Round, Source};
 pub use profile::{Profile, Workload};
 pub use race::Race;
+pub use releases::misread;
 pub use schedule::{Doubt, Extent, History, Look, Operation, Pass, Schedule};
 pub use value::Value;
 

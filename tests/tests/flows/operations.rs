@@ -65,10 +65,21 @@ fn answer(bug: &str, is_new: bool, request: &Request<Incoming>) -> io::Result<St
     let path = request.uri().path();
     if request.method() == Method::PUT {
         let mut file = File::create(path)?;
-        file.write_all(if is_new && bug == "escapes" { b"a%20note" } else { b"a note" })?;
+        file.write_all(match bug {
+            "escapes" if is_new => b"a%20note",
+            "prefixes" if is_new => b"1:a note",
+            _ => b"a note",
+        })?;
         return file.sync_all().map(|()| "saved".into());
     }
     let text = fs::read_to_string(if is_new && bug == "broken" { "/nothing" } else { path })?;
+    // The new release also shows the text in another form, which is no bug unless it lacks a part.
+    let text = match bug {
+        "quotes" if is_new => format!("'{text}'"),
+        "prefixes" if is_new => format!("'{}'", &text[2..]),
+        "prefixes" => text.replace("1:", ""),
+        _ => text,
+    };
     // The further field of the new release is no bug.
     Ok(if is_new {
         format!(r#"{{"text":"{}","stars":0}}"#, text.replace("%20", " "))
@@ -133,6 +144,12 @@ fn each_release_must_read_the_data_of_the_other() {
         false,
         &["LOST_EFFECT", "deployed and rolled back", "notes returns to its old release"],
     );
+}
+
+#[test]
+fn field_that_the_releases_show_differently_must_have_one_of_their_values() {
+    run("operations::deployed", "prefixes", false, &["WRONG_EFFECT", "'note'", "the new release is deployed\n"]);
+    run("operations::deployed", "quotes", true, &["no new failure mode"]);
 }
 
 #[test]

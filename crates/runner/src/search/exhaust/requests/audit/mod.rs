@@ -214,6 +214,9 @@ impl Judge {
         let reported = run.executables.requests.as_ref().map(|requests| requests.client);
         let is_new = |difference: &&Difference| difference.operation.is_none_or(|write| Some(write.client) != reported);
         let mut anomalies: Vec<Anomaly> = judgement.causes().filter(is_new).filter_map(describe).collect();
+        if config.search.starts_new_release && anomalies.is_empty() && judgement.is_complete {
+            anomalies.extend(self.misread_reply((runner, config), &wording, &judgement.nearest, run));
+        }
         if !judgement.is_complete {
             anomalies.push(undecided(format!(
                 "no reference was found for the {} requests that have failed",

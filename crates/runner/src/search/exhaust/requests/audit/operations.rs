@@ -1,9 +1,16 @@
 //! The parts of an audit that belong to shutdowns, rollbacks and failovers.
 
+use std::sync::Arc;
+
 use super::super::distinct::describe;
-use super::super::judge::Anomaly;
+use super::super::judge::{Anomaly, Judge};
+use super::super::observed::observation;
+use super::wording::Wording;
 use crate::search::findings::checks::{LOST_EFFECT, heading};
+use crate::search::runner::Runner;
+use tumult_base::Time;
 use tumult_base::judge::Obligation;
+use tumult_oracle::Schedule;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::audit::{Item, Shutdown};
 use tumult_scenario::defect::{Defect, Sign};
@@ -65,6 +72,27 @@ pub(super) fn blame_deploy(
     let usual = differences(&restarts);
     let is_new = |anomaly: &Anomaly| usual.iter().all(|other| other.defect.data != anomaly.defect.data);
     anomalies.iter_mut().filter(|anomaly| is_suspect(anomaly) && is_new(anomaly)).for_each(Anomaly::confirm);
+}
+
+impl Judge {
+    /// Finds a reply after a deploy that neither release gives for its `schedule`. The settings ask for the new release.
+    pub(super) fn misread_reply(
+        &self,
+        (runner, config): (&Runner<'_>, &SimConfig),
+        wording: &Wording<'_>,
+        schedule: &Schedule,
+        run: &RunOutcome,
+    ) -> Option<Anomaly> {
+        let mut old_release = config.clone();
+        old_release.search.starts_new_release = false;
+        let profile = self.replays.profile(runner, &old_release, &wording.usual.flows)?;
+        let old = self.replays.reference(runner, &old_release, schedule)?;
+        let new =
+            |is_varied| self.replays.of_release(runner, config.clone(), &Schedule { is_varied, ..schedule.clone() });
+        let both = || Some([new(false)?, new(true)?].map(|new| Arc::clone(&new.observation)));
+        let difference = tumult_oracle::misread(&observation(run, Time::ZERO), (&profile, &old.observation), both)?;
+        Some(wording.anomaly(&difference, &new(false)?.replies))
+    }
 }
 
 /// Only lists a loss after a failover to a standby that need not have had all writes.

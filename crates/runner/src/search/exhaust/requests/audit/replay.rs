@@ -34,9 +34,19 @@ impl Replays {
         undisturbed: &SimConfig,
         schedule: &Schedule,
     ) -> Option<Arc<Reference>> {
-        let mut config = SimConfig { choices: plain(), ..undisturbed.clone() };
-        config.search.schedule = Some(schedule.clone().into());
+        let mut config = undisturbed.clone();
         config.search.starts_new_release &= schedule.is_varied;
+        self.of_release(runner, config, schedule)
+    }
+
+    /// Does the same with the release that the settings ask for.
+    pub(super) fn of_release(
+        &self,
+        runner: &Runner<'_>,
+        mut config: SimConfig,
+        schedule: &Schedule,
+    ) -> Option<Arc<Reference>> {
+        (config.choices, config.search.schedule) = (plain(), Some(schedule.clone().into()));
         if schedule.is_varied {
             config = varied(&config);
         }
