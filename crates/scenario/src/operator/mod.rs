@@ -1,4 +1,4 @@
-//! [`Operator`]: performs the faults whose next step depends on the system, as a platform does: a `deploy`, a `failover`,
+//! `Operator`: performs the faults whose next step depends on the system, as a platform does: a `deploy`, a `failover`,
 //! and a `busy` connection.
 //!
 //! Each is an async function that the run's cues poll, outside any process. Its fault is active until it returns.
