@@ -12,7 +12,7 @@ use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
 use super::position::{Position, seek_target};
 use super::watches::Watches;
-use super::{Flags, imports, mounts, permissions, root, with_disk_of};
+use super::{Flags, accesses, imports, mounts, permissions, root, with_disk_of};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{Object, WaitMode};
@@ -335,6 +335,7 @@ impl OpenFile {
         self.writable(libc::EBADF)?;
         within_limit(offset, from.len())?;
         self.aligned(from.len() as u64 | offset)?;
+        accesses::before_write(self);
         self.maps.borrow().write_back(self.ino);
         let appends = !from.is_empty() && (self.status.get() | further.0) & libc::O_APPEND != 0;
         let room = room_below_limit(if appends { self.len() } else { offset }, !from.is_empty())?;
@@ -376,6 +377,9 @@ impl OpenFile {
         self.perform(Action::SetLen, &len.to_le_bytes(), |d, fd, now| d.set_len(fd, len, now))?;
         self.refresh();
         self.report(libc::IN_MODIFY);
+        if len == 0 {
+            accesses::after_truncation(self);
+        }
         Ok(())
     }
 

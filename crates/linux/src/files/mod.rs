@@ -20,12 +20,14 @@
 //! | `maps.rs` | files that are mapped into memory |
 //! | `lock.rs` | `flock` and the locks of `fcntl` |
 //! | `watches.rs` | `inotify` |
+//! | `accesses.rs` | the places at which a race can hold a thread |
 //!
 //! May: do whatever the disk's faults do. Every operation takes the disk's time, except lookups on the way to a real path.
 //!
 //! Must never: write to the real file system, or read a path of it that is not on the list, mounted, in a
 //! folder of an ordinary machine, or in an image.
 
+pub(crate) mod accesses;
 mod copy;
 mod current;
 mod device;
@@ -133,6 +135,7 @@ pub(super) struct MachineFiles {
     pub(super) maps: Rc<RefCell<Maps>>,
     pub(super) watches: Rc<Watches>,
     pub(super) fifos: Fifos,
+    accesses: accesses::Accesses,
     pub(super) mounts: Mounts,
     /// The container image, if the machine has one. It then has no other real files.
     pub(super) root: Option<Rc<root::ContainerFiles>>,
@@ -164,6 +167,7 @@ impl MachineFiles {
             maps: Rc::new(RefCell::new(Maps::new(process))),
             watches: Rc::new(Watches::new(process)),
             fifos: Fifos::default(),
+            accesses: accesses::Accesses::default(),
             mounts: Mounts::new(process),
             root,
         }

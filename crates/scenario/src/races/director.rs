@@ -106,7 +106,11 @@ impl Director {
 
     async fn overlap(&mut self) {
         let (since, patience, rival) = (now(), self.patience(Side::Rival), self.begin(Side::Rival));
-        self.course.has_waited = self.wait_for(&rival, patience).await == Ending::Stuck;
+        if self.script.is_simultaneous() {
+            self.release_with(&rival, patience).await;
+        } else {
+            self.course.has_waited = self.wait_during_hold(&rival, patience).await == Ending::Stuck;
+        }
         self.course.overlap = self.script.hold().0 + 1..self.count_exchanges();
         self.course.held_for = now() - since;
         self.in_series(&[Side::Held]).await;
@@ -120,6 +124,22 @@ impl Director {
             sleep(patience).await;
         }
         self.course.endings[Side::Rival as usize] = self.wait_for(&rival, patience + STUCK_AFTER).await;
+    }
+
+    /// Releases the request of the `rival` once it has reached its server. The held one must follow at this instant.
+    async fn release_with(&self, rival: &Pending, limit: Duration) {
+        let Pending::Request(index) = rival else { unreachable!("both sides are requests") };
+        self.wait_until(limit, || index.get().is_some()).await;
+        index.get().inspect(|index| self.stage.set_hold((*index, Hold::Request), false));
+    }
+
+    /// Waits for the `rival`. A thread that is held at a file may have a lock, for which others wait only a short time.
+    async fn wait_during_hold(&self, rival: &Pending, limit: Duration) -> Ending {
+        let conflicts = || with(|world| world.net.tcp.common.tap.as_ref().map(|tap| tap.accesses.conflicts));
+        let is_at_file = self.stage.with_log(|log| log.exchanges[self.script.hold().0].access.is_some());
+        let before = conflicts();
+        self.wait_until(limit, || self.ending(rival) != Ending::Stuck || is_at_file && conflicts() != before).await;
+        self.ending(rival)
     }
 
     async fn in_series(&mut self, sides: &[Side]) {
@@ -143,7 +163,7 @@ impl Director {
         let end = now() + self.patience(side);
         match (&self.script.party(side).work, side) {
             (Work::Request(_), Side::Held) => Pending::Request(Rc::new(Some(self.script.start).into())),
-            (Work::Request(request), Side::Rival) => self.send(request),
+            (Work::Request(request), Side::Rival) => self.send(request, self.script.is_simultaneous()),
             (Work::Start { process, exits }, Side::Held) => {
                 Pending::Start(ProcessId(*process), (!exits).then_some(end))
             }
@@ -157,25 +177,29 @@ impl Director {
     }
 
     /// Sends a request on a new connection. One that has stayed within its machine must come from there.
-    fn send(&self, RawRequest { route, bytes }: &RawRequest) -> Pending {
+    fn send(&self, RawRequest { route, bytes }: &RawRequest, is_held: bool) -> Pending {
         let own = with(|world| world.living_actor()).expect("the director is running");
         let route = Route { sender: if route.sender == route.receiver { route.sender } else { own.0 }, ..*route };
         let (stage, bytes, index) = (Rc::clone(&self.stage), bytes.clone(), Rc::new(Cell::new(None)));
         stage.with_log(|log| log.kept.insert(route));
         let pending = Pending::Request(Rc::clone(&index));
         // After an error, the request has no reply in the log.
-        let task = async move { drop(exchange(&stage, route, &bytes, &index).await) };
+        let task = async move { drop(exchange(&stage, route, &bytes, &index, is_held).await) };
         spawn_in(current(), ProcessId(route.sender), "copy", None, Box::pin(task));
         pending
     }
 
     async fn wait_for(&self, pending: &Pending, limit: Duration) -> Ending {
+        self.wait_until(limit, || self.ending(pending) != Ending::Stuck).await;
+        self.ending(pending)
+    }
+
+    async fn wait_until(&self, limit: Duration, is_over: impl Fn() -> bool) {
         let deadline = now() + limit;
-        while self.ending(pending) == Ending::Stuck && now() < deadline {
+        while !is_over() && now() < deadline {
             sleep(POLL).await;
         }
         sleep(AFTERMATH).await;
-        self.ending(pending)
     }
 
     /// Returns the ending of a side if nothing more happens.
@@ -208,7 +232,7 @@ impl Director {
         let (exchanges, dumps, mut replies) = (self.count_exchanges(), self.read_servers().await, vec![]);
         for probe in probes {
             let Work::Request(request) = &probe.work else { unreachable!("a probe is a request") };
-            replies.push(self.wait_for(&self.send(request), probe.patience).await);
+            replies.push(self.wait_for(&self.send(request, false), probe.patience).await);
         }
         Observation { exchanges, dumps, probes: replies }
     }
@@ -234,7 +258,13 @@ impl Director {
 }
 
 /// Sends a request, notes its `index` in the log, and keeps reading so that the server can send the whole reply.
-async fn exchange(stage: &Rc<Stage>, route: Route, bytes: &[u8], index: &Cell<Option<usize>>) -> io::Result<()> {
+async fn exchange(
+    stage: &Rc<Stage>,
+    route: Route,
+    bytes: &[u8],
+    index: &Cell<Option<usize>>,
+    is_held: bool,
+) -> io::Result<()> {
     let mut stream = if route.sender == route.receiver {
         TcpStream::connect((Ipv4Addr::LOCALHOST, route.port)).await?
     } else {
@@ -246,6 +276,7 @@ async fn exchange(stage: &Rc<Stage>, route: Route, bytes: &[u8], index: &Cell<Op
     stage.is_sending.set(false);
     written?;
     index.set(stage.with_log(|log| log.exchanges.iter().rposition(|it| it.route() == route)));
+    index.get().filter(|_| is_held).inspect(|index| stage.set_hold((*index, Hold::Request), true));
     // A server with one thread would wait for a further request on this connection.
     let mut buffer = [0; 4096];
     stream.readable().await?;

@@ -47,6 +47,10 @@ pub struct Record {
     pub turns: BTreeMap<usize, Turn>,
     /// The servers whose data can be read.
     pub readable: VecSet<u32>,
+    /// The clients that only send the requests of flows.
+    pub workloads: VecSet<u32>,
+    /// The ready-made servers, whose own races are not under test.
+    pub dependencies: VecSet<u32>,
     /// The properties of the test.
     pub test: TestProperties,
     /// The index of the call for which the fault of a race has waited.

@@ -80,7 +80,7 @@ pub struct RawRequest {
 /// The orders of the two sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Order {
-    /// The rival runs while the exchange with this index is held.
+    /// The rival runs while the exchange with this index is held. If that is the held request itself, both arrive at once.
     Overlap(usize, Hold),
     /// That exchange is held for this duration without a rival, and the client gets its reply at this time.
     Delay(usize, Hold, Duration, Time),
@@ -93,7 +93,7 @@ pub enum Order {
 /// The part of an exchange that is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hold {
-    /// The server does not get the request.
+    /// The server does not get the request, or the thread does not use the file.
     Request,
     /// The server executes it, but cannot sync its disk. Other sessions do not see a transaction until then.
     Commit,
@@ -118,6 +118,12 @@ impl Script {
             [Work::Request(held), Work::Request(rival)] => held.bytes == rival.bytes,
             [held, rival] => held == rival,
         }
+    }
+
+    /// Returns whether two requests arrive at the same instant.
+    pub fn is_simultaneous(&self) -> bool {
+        self.order == Order::Overlap(self.start, Hold::Request)
+            && self.parties.iter().all(|party| matches!(party.work, Work::Request(_)))
     }
 
     /// Names both sides.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::director::Director;
 use super::{Hold, Record, Staging, Turn};
-use crate::requests::Log;
+use crate::requests::{Exchange, Log};
 use crate::sim::{ExtraProcesses, RunHooks};
 use tumult_base::ProcessId;
 use tumult_runtime::runtime::{current, with};
@@ -78,14 +78,20 @@ impl Stage {
 
     /// Begins or ends a hold of the exchange with this `index`.
     pub(super) fn set_hold(&self, (index, hold): (usize, Hold), is_on: bool) {
-        let (client, server) = self.with_log(|log| (log.exchanges[index].connection, log.exchanges[index].receiver));
+        let (client, server, access) = self.with_log(|Log { exchanges, .. }| {
+            let Exchange { connection, receiver, access, .. } = &exchanges[index];
+            (*connection, *receiver, access.as_ref().map(|access| access.number))
+        });
         with(|world| {
+            let tap = world.net.tcp.common.tap.get_or_insert_default();
+            if access.is_some() {
+                return tap.accesses.hold(&mut world.core, access.filter(|_| is_on));
+            }
             let end = match hold {
                 Hold::Commit => return world.disks.hold_syncs(&mut world.core, is_on.then_some(ProcessId(server))),
                 Hold::Request => client.peer(),
                 Hold::Reply => client,
             };
-            let tap = world.net.tcp.common.tap.get_or_insert_default();
             if is_on { tap.withhold(end) } else { tap.release(&mut world.core, end) }
         });
     }

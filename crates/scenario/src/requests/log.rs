@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Decoder, Pairing};
+use super::{Decoder, Pairing, accesses};
 use tumult_base::message::{Meaning, Message, Operation, Session};
 use tumult_base::{Time, VecMap, VecSet, shortened};
-use tumult_kernel::net::tcp::{StreamId, Write};
+use tumult_kernel::net::tcp::{Access, StreamId, Tapped, Write};
 
 /// The writes of a client form one request if they lie within this time, and no reply separates them.
 const BURST: Duration = Duration::from_micros(200);
@@ -48,6 +48,8 @@ pub struct Exchange {
     pub bytes: Vec<u8>,
     /// The messages that [answer](Pairing) these.
     pub reply: Option<Reply>,
+    /// Set if it stands for the use of a file. It then has no connection.
+    pub access: Option<Access>,
 }
 
 /// The reply to a request.
@@ -148,8 +150,20 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    /// Adds a write, and returns the indexes of the exchanges that it has changed.
-    pub(crate) fn add(&mut self, write: &Write) -> Vec<usize> {
+    /// Adds what the tap has seen, and returns the indexes of the exchanges that this has changed.
+    pub(crate) fn add(&mut self, tapped: Tapped) -> Vec<usize> {
+        let changed = match tapped {
+            Tapped::Write(write) => self.add_write(&write),
+            Tapped::Access(machine, at, access) => {
+                self.exchanges.push(accesses::exchange(machine, at, self.writes, access));
+                vec![self.exchanges.len() - 1]
+            }
+        };
+        self.writes += 1;
+        changed
+    }
+
+    fn add_write(&mut self, write: &Write) -> Vec<usize> {
         let mut connection = self.connections.remove(&write.client).unwrap_or_default();
         let changed = if write.is_from_client {
             Vec::from_iter(self.add_to_request(&mut connection, write))
@@ -157,7 +171,6 @@ impl Log {
             self.add_to_reply(&mut connection, write)
         };
         self.connections.insert(write.client, connection);
-        self.writes += 1;
         changed
     }
 

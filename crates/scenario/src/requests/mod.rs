@@ -2,10 +2,12 @@
 //!
 //! `log` collects the writes of the kernel's tap as the messages of a `decoder`. `pairing` gives each reply its request, and
 //! `transactions` groups them. A `pattern` of their words is the condition of a fault, and `rejection` has the errors with
-//! which a fault can answer. `http` reads the bytes that the log has kept.
+//! which a fault can answer. `http` reads the bytes that the log has kept. For a race, the log also has the
+//! `accesses` to files.
 //!
 //! *Must never* change a run by reading it.
 
+mod accesses;
 mod decoder;
 pub mod http;
 mod log;
@@ -20,6 +22,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Outcome;
+pub use accesses::describe_access;
 pub use decoder::{DECODERS, Decoder, Messages};
 pub(crate) use log::Log;
 pub use log::{Exchange, Reply, Route};

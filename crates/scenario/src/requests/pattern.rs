@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Exchange;
+use super::accesses::FILE;
 use tumult_base::message::{Meaning, Message};
 use tumult_base::words;
 
@@ -34,7 +35,9 @@ impl Pattern {
         let follows = |text: &String| {
             exchange.earlier(all).next().is_some_and(|it| has_words(text, it.request.iter().chain(it.reply_parts())))
         };
-        (self.reply.as_ref()).is_none_or(|text| exchange.reply.is_some() && has_words(text, exchange.reply_parts()))
+        (exchange.access.is_none() || self.request.split(' ').next() == Some(FILE))
+            && (self.reply.as_ref())
+                .is_none_or(|text| exchange.reply.is_some() && has_words(text, exchange.reply_parts()))
             && has_words(&self.request, &exchange.request)
             && self.after.as_ref().is_none_or(follows)
     }

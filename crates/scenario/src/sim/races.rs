@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::{Process, Sim};
 use crate::data::{Dumps, INSPECTOR, Readers, Scope};
 use crate::races::{Record, Stage};
-use tumult_base::Time;
+use tumult_base::{Time, VecSet};
 use tumult_runtime::task::{Stop, Until, run_until};
 
 impl Sim {
@@ -44,7 +44,22 @@ impl Sim {
     pub(super) fn take_race_record(&self) -> Record {
         let record = self.hooks.stage.get().map_or_default(|stage| stage.record.take());
         let readable = self.extras.readers.servers().collect();
-        Record { readable, test: self.test_properties, ..record }
+        let (workloads, dependencies) = (self.workloads(), self.dependencies().into_iter().collect());
+        Record { readable, workloads, dependencies, test: self.test_properties, ..record }
+    }
+
+    fn workloads(&self) -> VecSet<u32> {
+        let of_files = self.run.executables.borrow().incidents.requesters.clone();
+        of_files.into_iter().chain(self.flows.processes()).map(|client| client.0).collect()
+    }
+
+    /// Lets a race see from now on when the services use their files. Two starts never share a disk.
+    pub(super) fn watch_files(&self) {
+        if self.config.search.staging.is_some() {
+            let others: VecSet<u32> = self.workloads().into_iter().chain(self.dependencies()).collect();
+            let services = self.processes().into_iter().filter(|process| !others.contains(&process.0)).collect();
+            self.run.world.borrow_mut().net.tcp.common.tap.get_or_insert_default().accesses.watched = services;
+        }
     }
 
     /// Runs until the `chosen` servers are read. Returns none if the run fails meanwhile.

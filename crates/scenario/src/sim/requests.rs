@@ -73,6 +73,7 @@ impl Sim {
     pub(super) fn begin_period(&mut self, begins_with_triggers: bool) {
         let (begun_at, first_write) = (self.now(), self.count_writes());
         self.faults.period = Period { begun_at, first_write, begins_with_triggers, ..Period::default() };
+        self.watch_files();
         let is_first_of_search = self.config.search.lists_requests && !self.has_searched_fault();
         if is_first_of_search || self.run.world.borrow().core.trace.locates() {
             self.run.suspensions.borrow_mut().begin_list();

@@ -8,7 +8,7 @@
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
 //! | `sizes.rs` | the growth of buffers, and the sizes that programs set |
-//! | `tap.rs` | copies of the written data; faults of one connection |
+//! | `tap.rs`, `accesses.rs` | copies of the written data; faults of one connection; the uses of files, for races |
 //! | `nagle.rs` | Nagle's algorithm, which is optional |
 //! | `end.rs`, `buffer.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
 //! | `ports.rs`, `config.rs` | port allocation; buffer sizes and timeouts |
@@ -25,6 +25,7 @@
 //! retransmit, `NewReno`) and RFC 1122 (delayed acknowledgements, keepalive). It omits the wrapping of sequence
 //! numbers and urgent data.
 
+mod accesses;
 mod buffer;
 mod calls;
 mod config;
@@ -43,6 +44,7 @@ mod tests;
 
 use std::io;
 
+pub use accesses::{Access, AccessKind};
 pub use config::TcpConfig;
 pub use end::{Keepalive, StreamOptions};
 pub use listeners::ListenerId;
@@ -50,7 +52,7 @@ pub use ports::Reservation;
 pub use readiness::{Progress, Readiness};
 pub(super) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment};
 pub use sizes::Sizes;
-pub use tap::{Tap, Write};
+pub use tap::{Tap, Tapped, Write};
 
 use super::LocalAddress;
 use super::slab::{Id, Slab};

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind::ConnectionReset;
 
+use super::accesses::{Access, Accesses};
 use super::end::State;
 use super::{Side, StreamId, Tcp};
 use crate::core::Core;
@@ -11,8 +12,10 @@ use tumult_base::{ProcessId, Time, VecMap};
 /// The state of the tap, while it is on.
 #[derive(Debug, Default)]
 pub struct Tap {
-    /// The writes that its reader has not taken yet.
-    pub writes: Vec<Write>,
+    /// All that its reader has not taken yet.
+    pub unread: Vec<Tapped>,
+    /// The uses of files, in a run that stages races.
+    pub accesses: Accesses,
     /// The cue that is due after a write, before the data can arrive.
     pub cue: Option<u32>,
     /// A second such cue, in a run that stages races. The tap then also copies the writes within a machine.
@@ -43,6 +46,14 @@ impl Tap {
         }
     }
 
+    pub(super) fn add(&mut self, core: &mut Core, tapped: Tapped) {
+        self.unread.push(tapped);
+        for cue in self.cue.into_iter().chain(self.cue_of_races).chain(self.cues_of_flows.iter().copied()) {
+            core.deferred.cues.push(cue);
+            core.deferred.agenda.defer();
+        }
+    }
+
     /// Returns the bytes that are sent in place of the `data` that an end writes at this `offset` of its stream.
     fn edited(&mut self, end: StreamId, offset: u64, data: &[u8]) -> Vec<u8> {
         let mut bytes = data.to_vec();
@@ -61,6 +72,15 @@ impl Tap {
     pub(in crate::net) fn keeps(&mut self, end: StreamId, slot: u32) -> bool {
         self.withheld.iter_mut().find(|(it, _)| *it == end).map(|(_, slots)| slots.push(slot)).is_some()
     }
+}
+
+/// Something that the tap has seen.
+#[derive(Debug)]
+pub enum Tapped {
+    /// Data for a connection.
+    Write(Write),
+    /// A machine uses a file at this time.
+    Access(ProcessId, Time, Access),
 }
 
 /// One write of a program.
@@ -94,11 +114,8 @@ impl Side<'_> {
             return;
         }
         let (client, port) = if is_from_client { (self.id, self.peer.port) } else { (self.id.peer(), self.end.port) };
-        tap.writes.push(Write { client, is_from_client, from, to, port, at: self.core.now, bytes });
-        for cue in tap.cue.into_iter().chain(tap.cue_of_races).chain(tap.cues_of_flows.iter().copied()) {
-            self.core.deferred.cues.push(cue);
-            self.core.deferred.agenda.defer();
-        }
+        let write = Write { client, is_from_client, from, to, port, at: self.core.now, bytes };
+        tap.add(self.core, Tapped::Write(write));
     }
 
     /// Returns whether the last `len` bytes of this end are still on their way, and nothing of its peer is.

@@ -7,7 +7,7 @@ use libc::flock64;
 use super::io::lseek;
 use crate::descriptors::Open;
 use crate::errno::Errno;
-use crate::files::{FileStatus, MemoryFile, OpenFile, Owner, Range, RangeLock};
+use crate::files::{FileStatus, MemoryFile, OpenFile, Owner, Range, RangeLock, accesses};
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
 
@@ -30,9 +30,11 @@ pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errn
         }
         _ => return Err(Errno(libc::EINVAL)),
     };
+    accesses::before_lock(me, OpenFile::behind(&open), Some(exclusive), Range::WHOLE);
     if locks.borrow_mut().try_lock_file(ino, number, exclusive) {
         return Ok(());
     }
+    accesses::note_conflict(me);
     // As on Linux, an open file releases its lock before it waits for one of another kind.
     let woken = locks.borrow_mut().unlock_file(number);
     wait::wake_all(woken);
@@ -109,7 +111,9 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         _ => {}
     }
     wait::interleave(me);
+    accesses::before_lock(me, OpenFile::behind(&open), wanted, range);
     if conflicting(wanted).is_some() {
+        accesses::note_conflict(me);
         if matches!(command, libc::F_SETLK | libc::F_OFD_SETLK) {
             return Err(Errno(libc::EAGAIN));
         }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use libc::{AT_FDCWD, mode_t};
 use tumult_base::Time;
 use tumult_kernel::disk::{Action, At, Disk, DiskError, Last};
+use tumult_kernel::net::tcp::AccessKind;
 use tumult_runtime::disk::gate;
 
 use super::{locate, read_path};
@@ -13,7 +14,7 @@ use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::files::imports::import_names;
 use crate::files::names::to_real;
-use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path, root, with_disk};
+use crate::files::{Location, OpenFile, accesses, perform_at_path, permissions, resolve_path, root, with_disk};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 use crate::wait::block_on;
@@ -84,6 +85,7 @@ pub(crate) fn renameat2(
         libc::RENAME_WHITEOUT => return Err(Errno::forces_fallback(libc::EINVAL, "RENAME_WHITEOUT".into())),
         _ => return Err(Errno(libc::EINVAL)),
     };
+    accesses::before_use(me, AccessKind::Replace, to);
     root::check_rename(me, from, to)?;
     permissions::check_removal(me, from)?;
     permissions::check_removal(me, to)?;
@@ -188,6 +190,7 @@ fn file_to_link(
 /// Creates a directory at a path of the disk.
 pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<(), Errno> {
     let mode = mode & !me.process.files.umask.get() & 0o7777;
+    accesses::before_use(me, AccessKind::Create, path);
     permissions::check_creation(me, path)?;
     perform_at_path(me, path, Action::CreateDir, |d, now| {
         d.create_dir(path, now)?;
@@ -218,6 +221,7 @@ fn remove_name(
     action: Action,
     remove: fn(&mut Disk, &str, Time) -> Result<(), DiskError>,
 ) -> Result<(), Errno> {
+    accesses::before_use(me, AccessKind::Remove, path);
     permissions::check_removal(me, path)?;
     let file = me.machine().files.watches.find(path);
     perform_at_path(me, path, action, |d, now| remove(d, path, now))?;

@@ -5,12 +5,13 @@ use std::rc::Rc;
 
 use libc::{AT_FDCWD, mode_t};
 use tumult_kernel::disk::Action;
+use tumult_kernel::net::tcp::AccessKind;
 
 use super::locate;
 use crate::errno::Errno;
 use crate::files::{
-    Flags, Location, MemoryFile, Node, OpenFile, OpenLink, RealDirectory, RealFile, ThreadName, perform_at_path,
-    permissions, resolve_path, stream_at,
+    Flags, Location, MemoryFile, Node, OpenFile, OpenLink, RealDirectory, RealFile, ThreadName, accesses,
+    perform_at_path, permissions, resolve_path, stream_at,
 };
 use crate::memory::Ptr;
 use crate::object::Object;
@@ -82,6 +83,11 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
             Ok(Rc::new(OpenFile::open(me, path, flags, mode)?))
         }
         Location::Disk(path) => {
+            if flags.writes() {
+                accesses::before_use(me, AccessKind::Open, path);
+            } else if !flags.has(libc::O_DIRECTORY) {
+                accesses::before_read(me, path);
+            }
             if flags.has(libc::O_CREAT) {
                 permissions::check_creation(me, path)?;
             }
@@ -94,6 +100,9 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
             let file = OpenFile::open(me, path, flags, mode)?;
             if flags.writes() {
                 crate::inspection::note_output_file(me, path, flags.has(libc::O_APPEND));
+            }
+            if flags.has(libc::O_TRUNC) {
+                accesses::after_truncation(&file);
             }
             if !existed {
                 watches.report_change(path, libc::IN_CREATE);

@@ -111,7 +111,9 @@ impl<'t> Traffic<'t> {
         faults.order_by(|outcome| !outcome.fault.is_searched());
         faults.truncate(count);
         if let Some(script) = &self.run.listing.races.script {
-            let held = self.run.listing.exchanges.get(script.hold().0)?;
+            let all = &self.run.listing.exchanges;
+            let held =
+                all.get(script.hold().0).map(|held| if held.access.is_some() { &all[script.start] } else { held })?;
             let are_requests = script.parties.iter().all(|party| matches!(party.work, Work::Request(_)));
             let heading = (!are_requests)
                 .then(|| format!("A is {}, and B is {}", script.party(Side::Held).words, script.describe_rival()));

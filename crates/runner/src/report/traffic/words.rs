@@ -14,6 +14,7 @@ use tumult_kernel::disk::Action;
 use tumult_kernel::trace::{Kind, RecordingInternals as _};
 use tumult_scenario::fault::{self, What};
 use tumult_scenario::races::Hold;
+use tumult_scenario::requests::{Exchange, describe_access};
 
 /// Maximum number of characters of the step that a fault has hit or of a warning, of any other step, and of a result.
 const DECISIVE_MAX: usize = 200;
@@ -59,11 +60,27 @@ impl Traffic<'_> {
                 chosen.iter().rposition(|pair| pair.ours.is_some_and(|act| act.at < *at)).map_or(0, |n| n + 1);
             faults.push((position, of_fault(*at, text.clone(), vec![])));
         }
+        if let Some((at, text)) = self.unseen_hold() {
+            let position = chosen.iter().rposition(|pair| pair.ours.is_some_and(|act| act.at <= at));
+            faults.push((position.map_or(0, |n| n + 1), of_fault(at, text, vec![])));
+        }
         faults.sort_by_key(|(position, step)| (*position, step.failing.as_ref().map(|fault| fault.at_ms)));
         for (position, step) in faults.into_iter().rev() {
             steps.insert(position, step);
         }
         steps
+    }
+
+    /// Returns the time and the description of the hold of a race, if that is at no call to a server.
+    fn unseen_hold(&self) -> Option<(Time, String)> {
+        let (listing, record) = (&self.run.listing, &self.run.listing.races);
+        let (script, held_for) = (record.script.as_ref()?, record.course.as_ref()?.held_for);
+        let Exchange { sent, access, .. } = &listing.exchanges[script.hold().0];
+        if script.is_simultaneous() {
+            return Some((*sent + held_for, "A and B arrive at the same instant".into()));
+        }
+        let seconds = held_for.as_millis() as f64 / 1e3;
+        Some((*sent, format!("A waits for {seconds} s before it {}", describe_access(access.as_ref()?))))
     }
 
     fn step(&self, plot: &Plot<'_>, pair: &Pair<'_>, good: Option<&Self>) -> Step {
@@ -89,12 +106,13 @@ impl Traffic<'_> {
         };
         let mut failing = pair.ours.map(|own| occurrence(own, pair.theirs));
         let mut good = pair.theirs.map(|own| occurrence(own, pair.ours));
-        let hold =
-            self.run.listing.races.script.as_ref().filter(|_| is_disturbed).map(|script| match script.hold().1 {
+        let hold = self.run.listing.races.script.as_ref().filter(|_| is_disturbed && self.unseen_hold().is_none()).map(
+            |script| match script.hold().1 {
                 Hold::Request => "sent before B began",
                 Hold::Commit => "its commit waits for B",
                 Hold::Reply => "its reply waits for B",
-            });
+            },
+        );
         let notes = &mut failing.as_mut().or(good.as_mut()).expect("a pair has an act").notes;
         notes.retain(|_| hold.is_none());
         notes.extend(hold.or(pair.repeats.map(|_| "again")).map(str::to_owned));

@@ -72,8 +72,8 @@ impl Injector {
         self.watches
             .retain(|it| self.outcomes[it.fault].skipped.is_none() && self.outcomes[it.fault].healed_at.is_none());
         tap.cue.take_if(|_| self.watches.is_empty());
-        for write in std::mem::take(&mut tap.writes) {
-            for index in self.log.add(&write) {
+        for tapped in std::mem::take(&mut tap.unread) {
+            for index in self.log.add(tapped) {
                 let mut watches = std::mem::take(&mut self.watches);
                 watches.retain_mut(|it| {
                     !it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges) || self.hit(world, it, index)

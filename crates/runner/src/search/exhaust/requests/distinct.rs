@@ -7,7 +7,7 @@ use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, completed_write, main_messa
 use tumult_base::message::{Meaning, Message};
 use tumult_base::{OrderBy, VecSet, counted, shortened};
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
-use tumult_scenario::requests::{Exchange, Pattern, transactions};
+use tumult_scenario::requests::{Exchange, Pattern, describe_access, transactions};
 use tumult_scenario::sim::RunOutcome;
 
 /// The moment of a fault, at which a message is on its way.
@@ -211,6 +211,9 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     const SHOWN: usize = 72;
     const MESSAGES_MAX: usize = 4;
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| &run.process_names[it as usize]);
+    if let Some(access) = &exchange.access {
+        return format!("{sender} {}", describe_access(access));
+    }
     let Some(main) = main_message(exchange) else {
         return format!("{sender} -> {receiver} a request of {}", counted(exchange.len, "byte"));
     };

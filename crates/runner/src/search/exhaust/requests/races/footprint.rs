@@ -52,6 +52,7 @@ impl Footprint {
             let family = |key: &String| on_server(fixed_words(key).collect());
             self.touched.extend(parts.iter().skip(1).map(family));
             self.written.extend(targets.iter().map(family));
+            self.changes_tables |= !targets.is_empty() && call.access.as_ref().is_some_and(|file| file.is_of_database);
         }
     }
 

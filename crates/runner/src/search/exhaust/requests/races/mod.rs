@@ -34,17 +34,18 @@ use footprint::{Calls, Chance, Footprint};
 pub(super) use staging::Races;
 use tumult_base::judge::Obligation;
 use tumult_base::{OrderBy, Time, VecSet, counted};
+use tumult_kernel::net::tcp::AccessKind;
 use tumult_runtime::runtime::FailureInternals as _;
 use tumult_scenario::audit::Observations;
-use tumult_scenario::fault::{PlannedFault, What};
+use tumult_scenario::fault::{PlannedFault, Rival, What};
 use tumult_scenario::races::{Hold, Order, Party, Script, Staging, Work};
 use tumult_scenario::requests::{Exchange, Listing};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 use units::Origin;
 use workload::Workload;
 
-const NO_PAIRS: &str = "the search has no races: while a fault can occur, no request, job or start writes to a database or \
-                        to another service over TCP; add a workload that does, lengthen DURING, or widen the focus";
+const NO_PAIRS: &str = "the search has no races: while a fault can occur, no request, job or start writes anything; add a \
+                        workload that does, lengthen DURING, or widen the focus";
 
 /// One case of the search.
 struct Race {
@@ -78,8 +79,10 @@ impl Race {
 /// Repeats the run of a survey with its requests in turns. Returns its settings, the run, and the requests that cannot be copied.
 fn in_turns(runner: &Runner<'_>, survey: &Survey<'_>) -> Option<(SimConfig, Arc<RunOutcome>, Vec<String>)> {
     let Listing { exchanges, observations: Observations { flows, .. }, .. } = &survey.run.listing;
-    // Without a call, there is nothing to hold. Any other client than that of a flow may contain a service.
-    if exchanges.iter().all(|it| flows.iter().any(|flow| flow.client == it.sender)) {
+    // Any other client than that of a flow may contain a service.
+    if !flows.is_empty()
+        && exchanges.iter().all(|call| !call.is_http && flows.iter().any(|flow| flow.client == call.sender))
+    {
         return None;
     }
     // The serial orders take the place of the undisturbed run.
@@ -115,7 +118,7 @@ impl Search {
         }
         let mut races = self.survey_races(&first, &gaps);
         // The replication between ready-made servers is not under test.
-        let dependencies = &survey.run.listing.observations.dependencies;
+        let dependencies = &first.listing.races.dependencies;
         let is_theirs =
             |party: &Party| matches!(party.work, Work::Background(process) if dependencies.contains(&process));
         races.retain(|race| !race.script.parties.iter().any(is_theirs));
@@ -203,7 +206,9 @@ fn held_data(run: &RunOutcome, script: &Script) -> VecSet<String> {
     let written = Footprint::of(&[call], &run.listing).written.into_iter();
     let writes = run.listing.exchanges[call].operations().filter(|operation| !operation.targets.is_empty());
     let names = written.map(|(server, name)| format!("{server} {}", name.unwrap_or_default()));
-    names.chain(writes.map(|operation| operation.kind.clone())).collect()
+    // The calls for a file do not show what they change, so each counts.
+    let place = run.listing.exchanges[call].access.as_ref().filter(|access| access.kind == AccessKind::Write);
+    names.chain(writes.map(|operation| operation.kind.clone())).chain(place.map(|_| call.to_string())).collect()
 }
 
 /// Returns the races in the order in which they are tried. Those of one pair are adjacent.
@@ -230,7 +235,11 @@ fn races_of(workload: &Workload<'_>, focus: &Focus<'_>) -> Vec<Race> {
             } else {
                 is_limit.then_some(BasicFault::RefusedRival)
             };
-            for (call, hold, condition) in places.iter().cloned() {
+            // Only a copy arrives at the same instant.
+            let fits = |(call, hold, _): &&(usize, Hold, _)| {
+                (*call, *hold) != (held.start, Hold::Request) || rival == Rival::Copy
+            };
+            for (call, hold, condition) in places.iter().filter(fits).cloned() {
                 let chance = footprint.map_or(Chance::Conflict, |rival| calls.chance(call, rival));
                 // A write overwrites only if it is held before it happens, and if both sides name the same rows.
                 let chance = if is_near && hold == Hold::Request { chance } else { chance.max(Chance::Conflict) };
@@ -285,7 +294,7 @@ fn watching_turns(config: &SimConfig) -> SimConfig {
 
 /// Returns the settings with which the requests of a `survey` take turns, and describes those that cannot be copied.
 fn take_turns_of(survey: &RunOutcome, mut config: SimConfig) -> (SimConfig, Vec<String>) {
-    let all = units::entrances(&survey.listing.exchanges).into_values().map(|index| &survey.listing.exchanges[index]);
+    let all = units::entrances(&survey.listing).into_values().map(|index| &survey.listing.exchanges[index]);
     let (usable, others): (Vec<_>, Vec<_>) = all.partition(|request| units::can_copy(request));
     config.search.staging = Some(Staging::without_race(usable.into_iter().map(Exchange::route).collect()));
     let gap =

@@ -55,14 +55,16 @@ impl Outcome {
         {
             state.add_call(&call.kind, "", "", false);
         }
-        let sent = calls().flat_map(Exchange::operations).filter(|call| !call.targets.is_empty()).cloned();
+        let sent = calls().filter(|call| call.access.is_none()).flat_map(Exchange::operations);
+        let sent: Arc<[_]> = sent.filter(|call| !call.targets.is_empty()).cloned().collect();
         let answers = results.each_ref().map(|(answer, _)| *answer);
         let facts = race::Outcome { answers, replies, state: state.into() }.into();
         let gaps = gaps(&observation.dumps, &run.process_names).collect();
-        Some(Self { results, facts, sent: sent.collect(), counters: counters(traffic), gaps })
+        Some(Self { results, facts, sent, counters: counters(traffic), gaps })
     }
 
     /// Returns whether a service has sent a value in a write to a place. The name of a key can contain any ID.
+    /// Without a write to a server, only the replies show the values that the two sides have stored.
     pub(super) fn has_sent(&self, place: &Place, value: &str) -> bool {
         let table = |name: &str| name.rsplit('.').next().map(str::to_lowercase);
         let is_place =
@@ -75,6 +77,7 @@ impl Outcome {
             })
         };
         self.sent.iter().any(|write| write.targets.iter().any(is_place) && write.parts.iter().any(has_value))
+            || self.sent.is_empty() && self.facts.replies.iter().any(has_value)
     }
 
     /// Returns the outcome with its two sides exchanged.

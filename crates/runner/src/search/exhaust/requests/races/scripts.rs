@@ -6,7 +6,7 @@ use super::super::distinct::describe;
 use super::super::shape::main_message;
 use super::footprint::{Footprint, touches_data};
 use super::units::{Origin, Unit};
-use super::workload::Workload;
+use super::workload::{Kind, Workload};
 use tumult_base::{VecSet, shortened};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::{Hold, Order, Party, RawRequest, Script, Work};
@@ -22,8 +22,8 @@ const PROBES_MAX: usize = 4;
 impl Workload<'_> {
     /// Returns the script that holds a `call` while a `rival` runs, or the reason for which there is none.
     pub(super) fn script(&self, (call, hold): (usize, Hold), rival: &Rival) -> Result<Script, String> {
-        let held = self.units.iter().rfind(|unit| unit.calls.contains(&call));
-        let held = held.ok_or("it waits for the request of a client; name one of the calls that the service makes")?;
+        let held = self.units.iter().rfind(|unit| unit.start == call || unit.calls.contains(&call));
+        let held = held.ok_or("it waits for a request that gets no reply; name a call that the service makes")?;
         let (other, party) = self.resolve(held, rival)?;
         let mut footprint = self.kind_of(held).footprint.clone();
         footprint.extend(&self.kind_of(other).footprint);
@@ -103,7 +103,11 @@ impl Workload<'_> {
 
     /// Returns the requests of the workload that read the data of a race.
     fn probes(&self, held: &Unit, footprint: &Footprint) -> Vec<Party> {
-        let readers = self.kinds.iter().filter(|kind| kind.only_reads && kind.footprint.conflicts_with(footprint));
+        let shares_memory =
+            |unit: &Unit| unit.process == held.process && unit.calls.is_empty() && self.stays_local(held);
+        let is_related =
+            |kind: &&Kind| kind.footprint.conflicts_with(footprint) || shares_memory(&self.units[kind.units[0]]);
+        let readers = self.kinds.iter().filter(|kind| kind.only_reads).filter(is_related);
         let mut sent = VecSet::new();
         let own = self.kind_of(held).only_reads.then_some(held);
         let all = own.into_iter().chain(readers.filter_map(|kind| self.partner(held, kind)));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::super::distinct::is_starting;
 use super::super::shape::{WORDS, main_message, outline};
 use tumult_base::{OrderBy, Time, VecMap, VecSet};
-use tumult_scenario::requests::{Exchange, Route};
+use tumult_scenario::requests::{Exchange, Listing, Route};
 use tumult_scenario::sim::RunOutcome;
 
 /// A longer pause between two calls, or a longer wait for a reply, ends a piece of background work.
@@ -17,6 +17,8 @@ pub(super) struct Unit {
     pub(super) origin: Origin,
     /// The process that does it.
     pub(super) process: u32,
+    /// The ID of the process within that machine, if it is background work with files.
+    pub(super) pid: Option<i32>,
     /// The index of its first exchange. For a request, that is the request itself.
     pub(super) start: usize,
     /// The indexes of the exchanges that it causes.
@@ -37,14 +39,21 @@ pub(super) enum Origin {
     Start,
 }
 
-/// Returns the routes from clients to services, each with a request during which the service has made a call.
-pub(super) fn entrances(all: &[Exchange]) -> VecMap<Route, usize> {
+/// Returns the routes from clients to services, each with a request: one of a flow, or one during which the service has made
+/// a call.
+pub(super) fn entrances(Listing { exchanges: all, races: record, .. }: &Listing) -> VecMap<Route, usize> {
     let (mut outer, mut inner) = (VecMap::new(), VecSet::new());
+    // Flows must have the same turns whether or not the run has watched its files.
+    let counts = |call: &&Exchange| call.access.is_none() || record.workloads.is_empty();
     for (index, request) in all.iter().enumerate() {
-        let calls = until_reply(all, index, index + 1).map(|call| all[call].route());
+        let calls = until_reply(all, index, index + 1).map(|call| &all[call]).filter(counts).map(Exchange::route);
         for route in calls.filter(|route| route.sender == request.receiver && *route != request.route()) {
             outer.get_or_insert(request.route(), index);
             inner.insert(route);
+        }
+        let is_of_flow = request.is_http && record.workloads.contains(&request.sender);
+        if is_of_flow && !record.dependencies.contains(&request.receiver) {
+            outer.get_or_insert(request.route(), index);
         }
     }
     outer.retain(|route, _| !inner.contains(route));
@@ -69,21 +78,27 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let claimed: VecSet<usize> = units.iter().flat_map(|it| &it.calls).chain(record.turns.keys()).copied().collect();
     // A command that sends requests is a workload, and not a piece of work.
     let command = record.test.command.filter(|command| units.iter().all(|it| all[it.start].sender != *command));
-    let mut latest = VecMap::<u32, usize>::new();
+    let mut latest = VecMap::<(u32, Option<i32>), usize>::new();
     for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
         let is_start = Some(call.sender) == command || is_starting(run, call);
+        let pid = call.access.as_ref().map(|access| access.pid);
+        // A second instance has its own disk.
+        if is_start && pid.is_some() {
+            continue;
+        }
         let origin = if is_start { Origin::Start } else { Origin::Background };
         let is_wait = !is_start && call.ended() > call.sent + PAUSE_MAX;
         let ended = if is_wait { call.sent } else { call.ended() };
         let continues = |unit: &&mut Unit| unit.origin == origin && (is_start || call.sent <= unit.ended + PAUSE_MAX);
-        if let Some(unit) = latest.get(&call.sender).map(|unit| &mut units[*unit]).filter(continues) {
+        if let Some(unit) = latest.get(&(call.sender, pid)).map(|unit| &mut units[*unit]).filter(continues) {
             unit.calls.push(index);
             unit.ended = unit.ended.max(ended);
         } else {
-            latest.insert(call.sender, units.len());
+            latest.insert((call.sender, pid), units.len());
             units.push(Unit {
                 origin,
                 process: call.sender,
+                pid,
                 start: index,
                 calls: vec![index],
                 begun: call.sent,
@@ -141,7 +156,8 @@ fn requests(run: &RunOutcome) -> Vec<Unit> {
                 calls.push(call);
             }
         }
-        let mut unit = Unit { origin: Origin::Request, process, start, calls, begun: turn.at, ended: reply.sent };
+        let mut unit =
+            Unit { origin: Origin::Request, process, pid: None, start, calls, begun: turn.at, ended: reply.sent };
         // A long poll must not spoil the requests within it.
         for earlier in units.iter_mut().rev().take(1).filter(|earlier| earlier.ended > turn.at) {
             earlier.origin = Origin::CrowdedRequest;
@@ -170,6 +186,7 @@ mod tests {
         let unit = |origin, calls: &[usize]| Unit {
             origin,
             process: 0,
+            pid: None,
             start: 0,
             calls: calls.into(),
             begun: Time::ZERO,

@@ -239,6 +239,10 @@ impl Trial<'_> {
         let (service, meanwhile) = (rival.route.receiver, &run.listing.exchanges[course.overlap.clone()]);
         let has_begun = !course.has_waited || meanwhile.iter().any(|it| it.sender == service && it.bytes.is_empty());
         let name = &run.process_names[service as usize];
+        // A service may rightly do its own work in turns, and only a call to a server shows that it need not.
+        if self.script.is_simultaneous() || run.listing.exchanges[self.script.hold().0].access.is_some() {
+            return;
+        }
         run.ledger.record(Obligation::Overlap, name, has_begun, &|| {
             format!(
                 "{name} never worked on two requests at once; give it as many threads and machines as in production"

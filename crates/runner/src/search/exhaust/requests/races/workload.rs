@@ -8,6 +8,7 @@ use super::footprint::{Footprint, touches_data};
 use super::units::{self, Origin, Unit, kind_of_call, words_of};
 use tumult_base::message::Verb;
 use tumult_base::{OrderBy, VecMap, VecSet, is_value, words};
+use tumult_kernel::net::tcp::{Access, AccessKind};
 use tumult_scenario::fault::Rival;
 use tumult_scenario::races::{Hold, Turn};
 use tumult_scenario::requests::{Exchange, Pattern, http};
@@ -119,6 +120,11 @@ impl<'a> Workload<'a> {
             && (later.start > held.start && !self.kind_of(later).only_reads && self.is_refused(later))
     }
 
+    /// Returns whether a unit calls no server.
+    pub(super) fn stays_local(&self, unit: &Unit) -> bool {
+        unit.calls.iter().all(|call| self.exchange(*call).access.is_some())
+    }
+
     /// Returns the rivals of a unit. Each other request comes with its unit.
     pub(super) fn rivals(&self, held: &Unit) -> Vec<(Rival, Option<&Unit>)> {
         if held.origin == Origin::Start {
@@ -130,7 +136,9 @@ impl<'a> Workload<'a> {
         let others =
             related.filter(|kind| !(kind.only_reads && own.only_reads)).filter_map(|it| self.partner(held, it));
         let others = others.filter(|other| sent.insert(&self.exchange(other.start).bytes));
-        let copy = (held.origin == Origin::Request && !own.footprint.written.is_empty()).then_some((Rival::Copy, None));
+        // A request without calls can still change the memory of its service.
+        let writes = !own.footprint.written.is_empty() || !own.only_reads && self.stays_local(held);
+        let copy = (held.origin == Origin::Request && writes).then_some((Rival::Copy, None));
         let background = self.next_background(held).map(|_| (Rival::Background, None));
         copy.into_iter().chain(others.map(|other| (self.as_rival(other), Some(other)))).chain(background).collect()
     }
@@ -203,14 +211,15 @@ impl<'a> Workload<'a> {
         if held.origin != Origin::Background {
             return self.background_for(&own.footprint).filter(is_next).min_by_key(|unit| unit.start);
         }
-        let others = self.units.iter().filter(|it| it.origin == Origin::Background && it.process != held.process);
+        let is_of_other = |unit: &&Unit| (unit.process, unit.pid) != (held.process, held.pid);
+        let others = self.units.iter().filter(|unit| unit.origin == Origin::Background).filter(is_of_other);
         others.filter(is_next).find(|other| self.kind_of(other).footprint.conflicts_with(&own.footprint))
     }
 
     /// Returns the places at which a unit is held. Most races lie just before its last write, so the last comes first.
     pub(super) fn holds(&self, held: &Unit) -> Vec<(usize, Hold)> {
         let (mut holds, mut seen) = (vec![], BTreeMap::<String, usize>::new());
-        let calls = || held.calls.iter().copied().filter(|call| touches_data(self.exchange(*call)));
+        let calls = || held.calls.iter().copied().filter(|call| self.is_worth_a_hold(*call));
         for (index, call) in calls().map(|index| (index, self.exchange(index))) {
             if *seen.entry(kind_of_call(call)).and_modify(|count| *count += 1).or_insert(1) > REPETITIONS_MAX {
                 continue;
@@ -229,10 +238,24 @@ impl<'a> Workload<'a> {
             holds.order_by(|(call, _)| (Some(*call) != first_write, !may_write(self.exchange(*call))));
         }
         // A handler can change its own memory after its last call.
-        let last =
-            calls().next_back().filter(|it| held.origin == Origin::Request && self.exchange(*it).reply.is_some());
-        holds.extend(last.map(|call| (call, Hold::Reply)));
+        let has_reply = |call: &usize| self.exchange(*call).reply.is_some() && self.exchange(*call).access.is_none();
+        if held.origin == Origin::Request {
+            holds.extend(calls().rfind(has_reply).map(|call| (call, Hold::Reply)));
+            holds.push((held.start, Hold::Request));
+        }
         holds
+    }
+
+    /// Returns whether the moment of a call can matter. Each write to `SQLite` has its own places, so its reads need none.
+    fn is_worth_a_hold(&self, call: usize) -> bool {
+        let is_ever_written = || {
+            let footprint = Footprint::of(&[call], &self.run.listing);
+            self.kinds.iter().any(|kind| kind.footprint.conflicts_with(&footprint))
+        };
+        match &self.exchange(call).access {
+            Some(Access { kind: AccessKind::Read, is_of_database, .. }) => !is_of_database && is_ever_written(),
+            _ => touches_data(self.exchange(call)),
+        }
     }
 }
 
