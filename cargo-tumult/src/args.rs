@@ -17,6 +17,7 @@ use crate::files;
 use crate::frameworks::Framework;
 use crate::handles::RunName;
 use crate::instrument;
+use crate::learn::Learn;
 use crate::messages;
 use crate::ordinary::{Build, Crash, Exec, Machine, Test};
 use crate::realism::Realism;
@@ -72,6 +73,12 @@ pub(crate) enum Command {
     /// If FILTER is an experiment file (`.toml` or `.toon`), this runs it and any files that follow. Experiment files
     /// do not need a package. See docs/experiment-files.md.
     Run(Run),
+    /// Write the flows of an experiment file from the HTTP requests of your own tests.
+    ///
+    /// The command runs in the simulation, against the machines of the file: a test suite, a k6 or Hurl script, or a
+    /// script with curl. Each route by which it writes gets a flow, if that passes repeatedly. Without the file, this
+    /// first drafts one from the Compose file in its directory. See docs/reference/learning.md.
+    Learn(Learn),
     /// Create a failure mode, from a failing run or from a template.
     ///
     /// With `--from`, the test that produced the token becomes an unfixed failure mode: the run is pinned, and a

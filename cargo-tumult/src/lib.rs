@@ -5,7 +5,7 @@
 //! results of the tests, which `table` prints, `report` turns into an HTML page, and `merge` joins for several machines.
 //! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, `confirm` brings their
 //! bugs back, and `check` judges recorded histories.
-//! `files` runs experiment files through a `companion`, and `ordinary` the tests and programs that
+//! `files` runs experiment files through a `companion`, `learn` writes their flows, and `ordinary` the tests and programs that
 //! know nothing of tumult. `replay` repeats a run, and `debug` stops it for gdb. `handles` finds a run by its short
 //! name, and `accept` records a harmless finding.
 //! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them. `keeper` ends all
@@ -37,6 +37,7 @@ mod human;
 mod instrument;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod keeper;
+mod learn;
 mod lines;
 mod merge;
 mod messages;
@@ -99,6 +100,7 @@ fn run_subcommand(arguments: &[OsString]) -> Result<ExitCode, error::Error> {
     let arguments: Vec<OsString> = arguments.iter().map(secrets::restored).collect::<Result<_, _>>()?;
     match Cli::of(&arguments).command {
         Command::Run(args) => run::run(&args),
+        Command::Learn(args) => learn::learn(&args),
         Command::Test(args) => ordinary::test(&args),
         Command::Exec(args) => ordinary::exec(&args),
         Command::Crash(args) => Ok(ordinary::crash(&args)),

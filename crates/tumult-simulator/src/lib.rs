@@ -49,6 +49,12 @@ fn dispatch(arguments: &[OsString]) -> Result<Ended, String> {
         [command, files @ ..] if command == "check" => {
             experiment_file::check_all(files.iter().map(Path::new)).map(|()| Ended::Passed)
         }
+        [command, file, words @ ..] if command == "learn" => {
+            let words: Vec<String> = words.iter().map(|word| word.to_string_lossy().into()).collect();
+            let (settings, test) = words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+            experiment_file::learn::run(Path::new(file), settings, test.get(1..).unwrap_or_default())
+                .map(|()| Ended::Passed)
+        }
         [command] if command == "ordinary" => ordinary::run(&std::env::var(REQUEST).unwrap_or_default()),
         _ => Err("invalid arguments: expected `run FILE` or `ordinary`; `cargo tumult` starts this command".into()),
     }

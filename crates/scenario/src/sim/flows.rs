@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{PlannedFaultInternals as _, Process, Sim};
+use super::{PlannedFaultInternals as _, Process, Sim, SimInternals as _};
 use crate::audit::{Audit, Pass};
 use crate::fault::{Outcome, When};
 use crate::flows::function::{self, Function, INTERVAL, Listener};
@@ -131,9 +131,8 @@ impl Sim {
                 with(|world| world.net.streams(&mut world.core, |tcp, core| tcp.disconnect(core, connection)));
             }
         });
-        let (sender, world) = (process_of(flow).0, &mut *self.run.world.borrow_mut());
-        self.hooks.injector.borrow_mut().read_requests(world).kept_senders.insert(sender);
-        world.net.tcp.common.tap.get_or_insert_default().cues_of_flows.push(cue);
+        self.keep_requests_of(process_of(flow));
+        self.run.world.borrow_mut().net.tcp.common.tap.get_or_insert_default().cues_of_flows.push(cue);
     }
 
     /// Lets the flows of a run without phases work before, during and after its faults.

@@ -11,6 +11,7 @@ use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
 use crate::process::{ProcessFunction, error_of};
 use crate::races::TestProperties;
+use crate::requests::Exchange;
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{Attribute, Of};
@@ -86,6 +87,12 @@ pub trait SimInternals {
 
     /// Sets the function that makes the run's inspection, if a search asks for one.
     fn inspect_with(&mut self, inspector: Inspector);
+
+    /// Keeps the bytes of the requests of a client, and those of their replies.
+    fn keep_requests_of(&self, client: Process);
+
+    /// Takes the requests of a run that has ended.
+    fn take_requests(&self) -> Vec<Exchange>;
 
     /// Returns the properties of the test that a race search needs.
     fn test_properties(&mut self) -> &mut TestProperties;
@@ -236,6 +243,14 @@ impl SimInternals for Sim {
 
     fn await_test(&mut self, timeout: Option<Duration>) {
         Self::await_test(self, timeout);
+    }
+
+    fn keep_requests_of(&self, client: Process) {
+        self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).kept_senders.insert(client.0);
+    }
+
+    fn take_requests(&self) -> Vec<Exchange> {
+        std::mem::take(&mut self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).exchanges)
     }
 
     fn recover_from_faults(&mut self) {

@@ -120,6 +120,15 @@ pub(super) fn apply_search(definition: &mut Definition) {
     }
 }
 
+/// Gives the search `auto` to a file that declares no check, unless the user asks for another search.
+pub(super) fn default_to_auto(definition: &mut Definition) {
+    let is_chosen = std::env::var("TUMULT_SEARCH").is_ok_and(|search| !search.trim().is_empty());
+    let has_own_runs = definition.failure_mode.is_some() || definition.crash_states.is_some();
+    if !is_chosen && !has_own_runs && !definition.has_checks() && !definition.has_built_in_checks() {
+        definition.search.get_or_insert(Search::Auto);
+    }
+}
+
 /// Lets a search that is only about the deploy be `auto`, and begin with the revision of the file.
 fn apply_focus(definition: &mut Definition) {
     let focus = std::env::var("TUMULT_FOCUS").ok().filter(|focus| !focus.trim().is_empty());

@@ -8,13 +8,14 @@
 //! | `compose`, `images`, `databases` | turn services into machines; complete machines from their images, and recognise their servers |
 //! | `deploy` | builds a git revision as the old release |
 //! | `launch`, `failure_mode` | start the search, or those of `repro` and `prevent` |
+//! | `learn` | adds flows from the traffic of a test |
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
 //! | `test_servers`, `server_url` | give the same machines to `test` and `exec` |
 //! | `servers`, `s3`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
 //! | `consistency`, `test`, `unphased` | ready workloads and an existing test, with which a file can run without phases |
 //! | `client`, `flow`, `request`, `tcp`, `login`, `session`, `results` | the processes of workloads and probes, their requests, and the answers |
 //! | `http` | sends a request with the cookies of its client, and follows and judges its redirects |
-//! | `quoting` | encodes the values that one request captures for the next |
+//! | `quoting`, `variables` | encode the values that one request captures for the next, and those of the environment |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
 //! | `audit` | lets the library repeat and record the flows |
 //! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
@@ -39,6 +40,7 @@ mod images;
 mod invariants;
 mod jobs;
 mod launch;
+pub(crate) mod learn;
 pub(crate) mod login;
 mod missing;
 mod obligations;
@@ -67,6 +69,7 @@ pub(crate) mod test_servers;
 mod tests;
 mod unphased;
 mod values;
+mod variables;
 mod verify;
 
 use std::collections::BTreeMap;
@@ -118,6 +121,8 @@ fn load(path: &Path, change: impl Fn(&mut Definition)) -> Result<(&str, PathBuf,
         parse(shown, &bytes, |definition| {
             compose::add_services(definition, folder)?;
             change(definition);
+            launch::default_to_auto(definition);
+            variables::fill_all(definition, path)?;
             images::complete(definition, folder)?;
             check::check(definition)?;
             check::search(definition)?;
@@ -140,7 +145,7 @@ fn read_in(folder: &Path, name: &str, bytes: &[u8]) -> Result<Definition, String
             return Ok(());
         }
         images::complete(definition, folder)?;
-        check::check(definition)
+        check::check_keys(definition)
     })
 }
 

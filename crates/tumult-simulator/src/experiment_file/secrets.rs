@@ -24,7 +24,8 @@ pub(crate) struct Secrets {
 impl Secrets {
     /// Finds the passwords of the servers, and the secrets in variables, commands and requests.
     pub(super) fn of(definition: &mut Definition) -> Self {
-        let (mut values, mut names) = (vec![], definition.process_names().map(str::to_owned).collect::<Vec<_>>());
+        let (mut values, mut names) =
+            (definition.variables.clone(), definition.process_names().map(str::to_owned).collect::<Vec<_>>());
         for (_, login) in definition.logins() {
             values.extend(login.password);
             names.extend([login.kind.name(), login.user, login.database]);
@@ -66,8 +67,13 @@ impl Secrets {
     /// Masks them in everything that this process writes about a test.
     pub(crate) fn hide(&self, test: &TestDecl) {
         let out = std::env::var("TUMULT_OUT").unwrap_or_default();
-        let own = [tumult_runner::search::command_name(), test.package, test.name, &out];
-        let values = [self.values.clone(), in_env_file(test.manifest_dir.as_ref())].concat();
+        self.hide_in(test.manifest_dir.as_ref(), &[test.package, test.name, &out]);
+    }
+
+    /// Masks them and those of a `folder` from now on, except within some `public` texts.
+    pub(super) fn hide_in(&self, folder: &Path, public: &[&str]) {
+        let own = public.iter().copied().chain([tumult_runner::search::command_name()]);
+        let values = [self.values.clone(), in_env_file(folder)].concat();
         secrets::hide(&values, &self.names.iter().map(String::as_str).chain(own).collect::<Vec<_>>());
     }
 }

@@ -46,6 +46,11 @@ pub(super) struct Test {
 }
 
 impl Test {
+    pub(super) fn of(command: &[String]) -> Self {
+        let (needs, directory, env, files) = Default::default();
+        Self { command: Words(command.into()), needs, directory, env, files, timeout: None, must_pass: false }
+    }
+
     pub(super) fn check(&self) -> Result<(), Problem> {
         check::files(NAME, &self.files)?;
         check::variables(NAME, &self.env)?;

@@ -16,6 +16,7 @@ mod failure_modes;
 mod first_pass;
 mod flows;
 mod http;
+mod learning;
 mod local_races;
 mod logins;
 mod obligations;

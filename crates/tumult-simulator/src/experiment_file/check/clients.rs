@@ -18,7 +18,7 @@ const REQUESTS_MAX: u128 = 1_000_000;
 /// Maximum number of requests of a client that wait at the same time. Each has a thread and a connection.
 const WAITING_MAX: u128 = 300;
 
-pub(super) fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
+pub(in crate::experiment_file) fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
     let (phases, every) = (&definition.phases, client.every.0);
     let key_of = |name: &str| format!("{key}.{name}");
     is_positive(every, key_of("every"))?;

@@ -14,8 +14,7 @@ use super::problem::Problem;
 use super::servers::Server;
 use super::test::Test;
 use super::{consistency, failure_mode, invariants};
-use clients::client;
-pub(super) use clients::request;
+pub(super) use clients::{client, request};
 
 /// Maximum number of machines and clients. Each machine has real processes and descriptors.
 const PROCESSES_MAX: usize = 256;
@@ -25,7 +24,7 @@ const FAULTS_MAX: usize = 100_000;
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     check_keys(definition)?;
-    let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`; `--search auto` needs no check";
+    let reason = "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses` or a `test`, or give a client `verify` or `never_wrong`; only the search `auto` needs none";
     require(definition.has_checks() || definition.has_built_in_checks(), "", reason)
 }
 

@@ -102,7 +102,7 @@ impl Client {
 
 /// A request using `http`, `tcp`, `sql`, `redis` or `command`. Its strings can contain `{machine}`, `{n}`, `{n:08}` for
 /// eight digits, and the named groups captured by earlier requests, which are encoded for their place. An HTTP request
-/// can also contain `{cookie.NAME}`.
+/// can also contain `{cookie.NAME}` and `{env.NAME}`.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp`, `sql`, `redis` or `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

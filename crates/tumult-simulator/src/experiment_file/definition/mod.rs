@@ -89,7 +89,10 @@ pub(super) struct Definition {
     /// The machine of the plain test whose servers these are, under `test` or `exec`.
     #[serde(skip)]
     pub(super) outer_test: Option<&'static str>,
-    /// The search strategy, as for `--search`. `auto` divides its time among all searches, and needs no checks.
+    /// The values of the variables in its requests.
+    #[serde(skip)]
+    pub(super) variables: Vec<String>,
+    /// The search strategy, as for `--search`. `auto` divides its time among all searches, and is the default without checks.
     pub(super) search: Option<Search>,
     /// Restricts `auto`, `requests` or `races` to these machines, to `startup`, to `deploy`, or to the requests with these words.
     #[serde(default)]

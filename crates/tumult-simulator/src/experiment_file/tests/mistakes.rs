@@ -103,7 +103,6 @@ fn contradictions_between_keys_are_reported() {
         ("min = 1", "equals = \"PONG\"", 24, "set `measure`"),
         ("min = 1", "min = 1\nover = \"11s\"", 25, "at most 10s"),
         ("min = 1", "min = 1\nwhen = []", 25, "the list is empty"),
-        ("[[hypotheses]]\ntitle = \"it answers\"\nof = \"ping\"\nmin = 1", "", 1, "checks nothing"),
     ];
     assert_reported("x.toml", TOML, &cases);
 }
