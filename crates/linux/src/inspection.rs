@@ -82,6 +82,7 @@ pub fn note_loop(frames: Box<dyn ForeignStack>) {
 /// Notes that the process of `me` is about to end with a status in the format of `waitpid`. Children exit with an error, or
 /// get a signal to end, in the normal course of many programs.
 pub(crate) fn note_end(me: &Thread, status: c_int) {
+    crate::files::accesses::note_end(me, status);
     let (signal, code) = (libc::WTERMSIG(status), libc::WEXITSTATUS(status));
     let is_notable = CRASHES.contains(&signal) || code == PANICKED || status != 0 && me.process.is_first();
     let failed_child = me.process.family.failed_child.take().filter(|(of_child, _)| *of_child == status);

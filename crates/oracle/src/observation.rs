@@ -108,6 +108,12 @@ impl Answer {
     pub(crate) const fn code(self) -> &'static str {
         ["0", "1", "2", "3", "4"][self as usize]
     }
+
+    /// Returns the answer that a field of a reply has, if it is that of the answer.
+    pub fn of_field((path, value): &(String, crate::Value)) -> Option<Self> {
+        let all = [Self::Success, Self::Absent, Self::Conflict, Self::Refusal, Self::Error];
+        all.into_iter().find(|answer| path == STATUS && value.text() == Some(answer.code()))
+    }
 }
 
 /// A row, an element of a key or of a list, a call, or a reply without its lists.

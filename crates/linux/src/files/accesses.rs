@@ -11,10 +11,9 @@ use crate::wait;
 use tumult_kernel::net::tcp::{Access, AccessKind, Tap};
 use tumult_runtime::runtime::with;
 
-/// The bytes that `SQLite` locks in a database: one for a writer that waits, one for the writer, and others for readers.
+/// The bytes that `SQLite` locks in a database: the first that a reader takes, and that of the writer.
 const PENDING: u64 = 0x4000_0000;
 const RESERVED: u64 = PENDING + 1;
-const SHARED: u64 = PENDING + 2;
 /// The bytes that it locks in the index of a write-ahead log, for the writer and for readers.
 const LOG_WRITER: u64 = 120;
 const LOG_READERS: std::ops::Range<u64> = 123..128;
@@ -120,7 +119,7 @@ pub(crate) fn before_lock(me: &Thread, file: Option<&OpenFile>, is_exclusive: Op
         return;
     };
     let (writer, readers) =
-        if path.ends_with(INDEX) { (LOG_WRITER, LOG_READERS) } else { (RESERVED, SHARED..SHARED + 1) };
+        if path.ends_with(INDEX) { (LOG_WRITER, LOG_READERS) } else { (RESERVED, PENDING..RESERVED) };
     match is_exclusive {
         Some(true) if range.start == writer => {
             announce(me, AccessKind::Lock, database, true);
@@ -130,6 +129,14 @@ pub(crate) fn before_lock(me: &Thread, file: Option<&OpenFile>, is_exclusive: Op
         // A transaction may end without a write.
         None if (range.start..range.end).contains(&writer) => _ = accesses.unwritten.borrow_mut().remove(database),
         _ => {}
+    }
+}
+
+/// Notes that a child process ends with this status of `wait`. It may be a worker, whose machine goes on.
+pub(crate) fn note_end(me: &Thread, status: i32) {
+    if status != 0 && !me.process.is_first() && is_watched(me) {
+        let code = libc::WIFEXITED(status).then_some(libc::WEXITSTATUS(status));
+        with_tap(|tap| tap.accesses.failures.push((me.process.id, me.process.pid(), code)));
     }
 }
 

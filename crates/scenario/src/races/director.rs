@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::{Course, DIRECTOR, Ending, Hold, Observation, Order, RawRequest, Script, Side, Stage, Work};
 use crate::data::{Dumps, INSPECTOR, Scope};
 use crate::process::ProcessFunction as _;
-use crate::requests::Route;
+use crate::requests::{Exchange, Route};
 use tumult_base::{Effect, ProcessId, Time};
 use tumult_kernel::process::{Exit, State};
 use tumult_runtime::net::TcpStream;
@@ -30,6 +30,8 @@ pub(super) struct Director {
     stage: Rc<Stage>,
     script: Script,
     course: Course,
+    /// Number of the child processes that have failed before the race.
+    earlier_failures: usize,
 }
 
 /// A side that is under way.
@@ -38,15 +40,17 @@ enum Pending {
     Request(Rc<Cell<Option<usize>>>),
     /// A process, and the time at which it counts as started if it never exits.
     Start(ProcessId, Option<Time>),
-    /// A worker, and the time at which its work counts as done.
-    Background(ProcessId, Time),
+    /// A worker, its side, and the time at which its work counts as done.
+    Background(ProcessId, Side, Time),
 }
 
 impl Director {
     /// Holds the exchange that has just been written, and starts the process.
     pub(super) fn start(stage: &Rc<Stage>, script: Script) {
         stage.set_hold(script.hold(), true);
-        let director = Self { stage: Rc::clone(stage), script, course: Course::default() };
+        let earlier_failures =
+            with(|world| world.net.tcp.common.tap.as_ref().map_or(0, |tap| tap.accesses.failures.len()));
+        let director = Self { stage: Rc::clone(stage), script, course: Course::default(), earlier_failures };
         director.hold_client(true);
         stage.extras.start(DIRECTOR, director.run().into_factory(drop));
     }
@@ -172,7 +176,7 @@ impl Director {
                 self.stage.record.borrow_mut().twin = Some(twin.0);
                 Pending::Start(twin, (!exits).then_some(end))
             }
-            (Work::Background(process), _) => Pending::Background(ProcessId(*process), end),
+            (Work::Background(process), _) => Pending::Background(ProcessId(*process), side, end),
         }
     }
 
@@ -213,8 +217,27 @@ impl Director {
             Pending::Start(process, end) => {
                 exit_of(*process).unwrap_or_else(|| by_time(end.filter(|_| !self.lags_behind(*process))))
             }
-            Pending::Background(process, end) => exit_of(*process).unwrap_or_else(|| by_time(Some(*end))),
+            Pending::Background(process, side, end) => {
+                exit_of(*process).or_else(|| self.exit_of_child(*process, *side)).unwrap_or_else(|| by_time(Some(*end)))
+            }
         }
+    }
+
+    /// Returns the ending of a side that is a child process of its machine, and has failed since the race began.
+    fn exit_of_child(&self, machine: ProcessId, side: Side) -> Option<Ending> {
+        let new =
+            with(|world| Some(world.net.tcp.common.tap.as_ref()?.accesses.failures[self.earlier_failures..].to_vec()))?;
+        self.stage.with_log(|log| {
+            let pid_of =
+                |call: &Exchange| call.access.as_ref().filter(|_| call.sender == machine.0).map(|file| file.pid);
+            let earlier = &log.exchanges[..=self.script.start];
+            // A process that has used no file before is only a command of a worker.
+            let is_side = |pid: i32| {
+                (earlier.last().and_then(pid_of) == Some(pid)) == (side == Side::Held)
+                    && earlier.iter().any(|call| pid_of(call) == Some(pid))
+            };
+            new.iter().find(|(own, pid, _)| *own == machine && is_side(*pid)).map(|(.., code)| Ending::Exit(*code))
+        })
     }
 
     /// Returns whether an instance listens on no port yet, although the other one does.

@@ -57,14 +57,17 @@ def enqueue(name):
 
 
 def work(pause):
-    """Takes one job at a time. Without `returning`, another worker can take it between the two statements."""
+    """Takes one job at a time. Without a transaction, another worker can take it between the two statements."""
     time.sleep(pause)
     while True:
         with connect() as db:
+            for mode in OPTIONS & {"deferred", "immediate"}:
+                db.execute(f"BEGIN {mode}")
             for (name,) in db.execute("SELECT name FROM jobs LIMIT 1").fetchall():
                 taken = db.execute("DELETE FROM jobs WHERE name = ?", [name]).rowcount
                 if taken or "checked" not in OPTIONS:
                     db.execute("INSERT INTO mails VALUES (?)", [name])
+            db.commit()
         time.sleep(0.4)
 
 

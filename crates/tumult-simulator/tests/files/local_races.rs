@@ -70,6 +70,14 @@ fn two_workers_of_one_machine_take_the_same_job() {
 }
 
 #[test]
+fn worker_that_is_a_child_process_must_not_crash() {
+    for setting in ["sqlite wal workers", "sqlite workers"] {
+        let [bug, twin] = ["deferred", "immediate"].map(|mode| format!("{setting} {mode}"));
+        assert_twins("enqueue", [&bug, &twin], NEW_ERROR, "exits with 1");
+    }
+}
+
+#[test]
 fn trigger_of_a_file_or_of_a_request_repeats_its_race() {
     for (options, finding) in [("sqlite wal deferred", NEW_ERROR), ("", LOST_UPDATE)] {
         let text = file("deposit show", options);

@@ -48,6 +48,8 @@ pub struct Accesses {
     pub watched: VecSet<ProcessId>,
     /// Number of the locks that they were refused, or have had to wait for.
     pub conflicts: u64,
+    /// Their child processes that have failed: the machine, the ID, and the exit code unless a signal has ended it.
+    pub failures: Vec<(ProcessId, i32, Option<i32>)>,
     count: u64,
     /// The number of the access that must wait, and its thread once that does.
     held: Option<(u64, Option<Waiter>)>,

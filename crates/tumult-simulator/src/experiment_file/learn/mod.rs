@@ -135,7 +135,9 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
     let mut flows = keep_compatible(material, path, &mut routes, whole.workload.len() + 1)?;
     flows.retain(|flow| is_new(&flow.name));
     routes.retain(|route| is_new(&route.client));
-    routes.iter().for_each(|route| say(&describe(route)));
+    for route in &routes {
+        say(&describe(route));
+    }
     let covered = total - routes.len() + flows.len();
     if covered == 0 {
         return Err(

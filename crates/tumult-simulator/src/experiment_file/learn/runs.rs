@@ -40,7 +40,7 @@ fn simulate(definition: &Definition, file: &Path, seed: u64, run: impl FnOnce(&m
     // A run that fails unwinds, and keeps its failure.
     drop(catch_unwind(AssertUnwindSafe(|| {
         system::declare(&mut sim, definition, &file.to_string_lossy());
-        surprises::forbid_early_crashes(&mut sim, definition);
+        surprises::forbid_early_crashes(&sim, definition);
         run(&mut sim);
     })));
     sim
@@ -113,7 +113,7 @@ pub(super) fn find_chains(material: &Arc<Material>, file: &Path, routes: Vec<Rou
         match (failure, with(&state, |(_, current)| current.take())) {
             (Some(failure), None) => return Err(failure),
             (Some(failure), Some(index)) => with(&state, |(routes, _)| {
-                (routes[index].result, routes[index].is_suspect) = (Some(Err(failure)), false)
+                (routes[index].result, routes[index].is_suspect) = (Some(Err(failure)), false);
             }),
             (None, _) => {}
         }

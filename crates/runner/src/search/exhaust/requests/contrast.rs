@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tumult_base::{OrderBy, shortened, words};
-use tumult_oracle::{Difference, Row, Source};
+use tumult_oracle::{Answer, Difference, Row, Source};
 use tumult_scenario::audit::Item;
 use tumult_scenario::sim::RunOutcome;
 
@@ -82,6 +82,9 @@ pub(super) fn contrast(
             _ => format!("{} {verb} row{}", subject(""), row.map_or_default(|row| format!(": `{row}`"))),
         };
     };
+    if let [Some(ours), Some(theirs)] = [actual, expected].map(|row| row.iter().find_map(Answer::of_field)) {
+        return format!("{reply} is {} instead of {}", name_of(ours), name_of(theirs));
+    }
     let path = expected.iter().chain(actual).map(|(path, _)| &**path).next().unwrap_or_default();
     // In a text, each word has its own path.
     let values = |row: &'_ Row| -> Vec<String> {
@@ -95,6 +98,16 @@ pub(super) fn contrast(
         [Some(ours), Some(theirs)] => format!("{field} is {ours} instead of {theirs}"),
         [Some(ours), None] => format!("{field} has the additional value {ours}"),
         [None, theirs] => format!("{field} lacks the value {}", theirs.unwrap_or_default()),
+    }
+}
+
+const fn name_of(answer: Answer) -> &'static str {
+    match answer {
+        Answer::Success => "a success",
+        Answer::Absent => "\"not found\"",
+        Answer::Conflict => "a conflict",
+        Answer::Refusal => "a refusal",
+        Answer::Error => "an error",
     }
 }
 

@@ -110,6 +110,10 @@ pub(super) fn results(run: &RunOutcome, script: &Script) -> Option<[(Answer, Str
             let mut replies = later.iter().filter(|call| call.sender == process).flat_map(Exchange::reply_parts);
             match replies.rfind(|reply| reply.meaning == Meaning::Error) {
                 Some(error) => (Answer::Error, format!("exits with {code} after `{}`", shortened(&error.text, SHOWN))),
+                // The errors of files and of `SQLite` are out of sight.
+                None if later.iter().any(|call| call.sender == process && call.access.is_some()) => {
+                    (Answer::Error, format!("exits with {code}"))
+                }
                 None => (Answer::Refusal, format!("exits with {code}")),
             }
         }

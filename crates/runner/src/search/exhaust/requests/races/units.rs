@@ -46,7 +46,7 @@ pub(super) fn entrances(Listing { exchanges: all, races: record, .. }: &Listing)
     // Flows must have the same turns whether or not the run has watched its files.
     let counts = |call: &&Exchange| call.access.is_none() || record.workloads.is_empty();
     for (index, request) in all.iter().enumerate() {
-        let calls = until_reply(all, index, index + 1).map(|call| &all[call]).filter(counts).map(Exchange::route);
+        let calls = until_reply(all, index).map(|call| &all[call]).filter(counts).map(Exchange::route);
         for route in calls.filter(|route| route.sender == request.receiver && *route != request.route()) {
             outer.get_or_insert(request.route(), index);
             inner.insert(route);
@@ -65,10 +65,10 @@ pub(super) fn can_copy(request: &Exchange) -> bool {
     request.is_http || !request.is_decoded && main_message(request).is_some()
 }
 
-/// Returns the indexes of the exchanges from `first` on that begin before the reply to a `request`.
-fn until_reply(all: &[Exchange], request: usize, first: usize) -> impl Iterator<Item = usize> {
+/// Returns the indexes of the exchanges that begin between a `request` and its reply.
+fn until_reply(all: &[Exchange], request: usize) -> impl Iterator<Item = usize> {
     let end = all[request].reply.as_ref().map_or(0, |reply| reply.position);
-    (first..all.len()).take_while(move |index| all[*index].position < end)
+    (request + 1..all.len()).take_while(move |index| all[*index].position < end)
 }
 
 /// Returns the units of a run whose requests have taken turns, in their order.
@@ -150,7 +150,10 @@ fn requests(run: &RunOutcome) -> Vec<Unit> {
         let Some(reply) = &all[start].reply else { continue };
         let (process, mut calls) = (all[start].receiver, vec![]);
         let mut involved = VecSet::from([process]);
-        for call in until_reply(all, start, turn.exchanges).filter(|call| !turns.contains_key(call)) {
+        // A server can hold back the end of a reply until it has saved the session.
+        let end = reply.ended.min(reply.sent + PAUSE_MAX);
+        let is_before_end = |call: &usize| all[*call].position < reply.position || all[*call].sent < end;
+        for call in (turn.exchanges..all.len()).take_while(is_before_end).filter(|call| !turns.contains_key(call)) {
             if involved.contains(&all[call].sender) {
                 involved.insert(all[call].receiver);
                 calls.push(call);
