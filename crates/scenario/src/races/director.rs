@@ -228,8 +228,7 @@ impl Director {
         let new =
             with(|world| Some(world.net.tcp.common.tap.as_ref()?.accesses.failures[self.earlier_failures..].to_vec()))?;
         self.stage.with_log(|log| {
-            let pid_of =
-                |call: &Exchange| call.access.as_ref().filter(|_| call.sender == machine.0).map(|file| file.pid);
+            let pid_of = |call: &Exchange| call.pid().filter(|_| call.sender == machine.0);
             let earlier = &log.exchanges[..=self.script.start];
             // A process that has used no file before is only a command of a worker.
             let is_side = |pid: i32| {
@@ -255,7 +254,8 @@ impl Director {
         let (exchanges, dumps, mut replies) = (self.count_exchanges(), self.read_servers().await, vec![]);
         for probe in probes {
             let Work::Request(request) = &probe.work else { unreachable!("a probe is a request") };
-            replies.push(self.wait_for(&self.send(request, false), probe.patience).await);
+            // A read can be much slower than usual once its data is gone.
+            replies.push(self.wait_for(&self.send(request, false), probe.patience + STUCK_AFTER).await);
         }
         Observation { exchanges, dumps, probes: replies }
     }

@@ -28,15 +28,15 @@ fn name(access: &Access) -> &str {
     access.path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Says what a thread is about to do, as in "removes `a.json`".
-pub fn describe_access(access: &Access) -> String {
-    let name = name(access);
+/// Says what a thread is about to do, as in "removes a.json". The name stands between two of this `quote`.
+pub fn describe_access(access: &Access, quote: &str) -> String {
+    let name = [quote, name(access), quote].concat();
     match (access.kind, access.is_of_database) {
-        (AccessKind::Open, _) => format!("opens `{name}` for writing"),
-        (AccessKind::Lock, true) => format!("takes the write lock of `{name}`"),
-        (AccessKind::Write, true) => format!("writes to `{name}`, whose write lock it has"),
-        (AccessKind::Write, false) => format!("writes to `{name}`, which is empty"),
-        (kind, _) => format!("{}s `{name}`", properties(kind).0),
+        (AccessKind::Open, _) => format!("opens {name} for writing"),
+        (AccessKind::Lock, true) => format!("takes the write lock of {name}"),
+        (AccessKind::Write, true) => format!("writes to {name}, whose write lock it has"),
+        (AccessKind::Write, false) => format!("writes to {name}, which is empty"),
+        (kind, _) => format!("{}s {name}", properties(kind).0),
     }
 }
 

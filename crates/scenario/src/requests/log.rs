@@ -100,6 +100,11 @@ impl Exchange {
         }
     }
 
+    /// Returns the ID of the process that uses a file, within its machine.
+    pub fn pid(&self) -> Option<i32> {
+        self.access.as_ref().map(|access| access.pid)
+    }
+
     /// Returns its route.
     pub const fn route(&self) -> Route {
         Route { sender: self.sender, receiver: self.receiver, port: self.port }

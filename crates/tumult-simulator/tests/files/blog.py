@@ -41,6 +41,10 @@ def site(db, method, path, form, session):
     match method, path:
         case "GET", ["tags"]:
             return 200, token + "".join(f'\n<li>{name} <a href="/site/tags/{key}">edit</a>' for key, name in db.execute("SELECT * FROM tags"))
+        case "GET", ["riddle"]:
+            return 200, " ".join(session[:6])
+        case "POST", ["riddle"] if form.get("sum") != session[:6]:
+            return 200, "wrong"
         case _ if form.get("csrf") != session[::-1]:
             return 403, ""
         case "POST", ["tags"]:

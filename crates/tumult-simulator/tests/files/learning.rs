@@ -46,7 +46,7 @@ fn learned_flows_find_a_race_and_accept_its_fix() {
     assert_eq!(fs::read_to_string(folder.join(name)).unwrap(), text);
 
     let only_likes = [("TUMULT_SEARCH", "races"), ("TUMULT_FOCUS", "POST likes"), ("TUMULT_FAIL_FAST", "1")];
-    let short = changed(&text, "# The service.", "phases = { warmup = '0s', baseline = '2s', during = '2s' }");
+    let short = changed(&text, "# The service.", "phases.during = '9s'");
     for (arguments, finding) in [("", ""), ("careless", "a race must not lose an update")] {
         fs::write(folder.join(name), changed(&short, "-S blog.py", &format!("-S blog.py {arguments}"))).unwrap();
         let ran = run_in(folder.clone(), name, &only_likes);
@@ -59,6 +59,20 @@ fn learned_flows_find_a_race_and_accept_its_fix() {
         ran.code == 2 && ran.report.contains("`PASSPHRASE` is not set; export it, or add it to learned.env"),
         "{ran:?}"
     );
+}
+
+#[test]
+fn passed_secret_is_replaced_anywhere_and_a_refused_form_is_left_out() {
+    let (name, secret) = ("refused.toml", "kq7vw2zx");
+    let script = "s=localhost:8000/site; csrf=$(curl -c /tmp/jar $s/tags | cut -d'\"' -f4); post() { curl -b /tmp/jar -b own=c00kie \"$@\"; }
+        post -d csrf=$csrf -d name=a \"$s/tags?key=$TENANT\"; post -d csrf=$csrf -d sum=$(curl -b /tmp/jar $s/riddle | tr -d ' ') $s/riddle";
+    let (folder, mut command) = (project(name, FILE), Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator")));
+    command.args(["learn", name, "TENANT", "--", "sh", "-c", script]).env("TENANT", secret).current_dir(&folder);
+    let report = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    let text = fs::read_to_string(folder.join(name)).unwrap();
+    assert!(report.contains("left out  POST /site/riddle") && report.contains("the flow gets a page"), "{report}");
+    assert!(text.contains("tags?key={env.TENANT}") && text.contains("own={env.TEST_COOKIE}"), "{text}");
+    assert_eq!(fs::read_to_string(folder.join("refused.env")).unwrap(), "TEST_COOKIE=c00kie\n");
 }
 
 #[test]

@@ -63,8 +63,8 @@ def work(pause):
         with connect() as db:
             for mode in OPTIONS & {"deferred", "immediate"}:
                 db.execute(f"BEGIN {mode}")
-            for (name,) in db.execute("SELECT name FROM jobs LIMIT 1").fetchall():
-                taken = db.execute("DELETE FROM jobs WHERE name = ?", [name]).rowcount
+            for key, name in db.execute("SELECT rowid, name FROM jobs LIMIT 1").fetchall():
+                taken = db.execute("DELETE FROM jobs WHERE rowid = ?", [key]).rowcount
                 if taken or "checked" not in OPTIONS:
                     db.execute("INSERT INTO mails VALUES (?)", [name])
             db.commit()

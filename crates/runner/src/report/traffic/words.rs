@@ -80,7 +80,7 @@ impl Traffic<'_> {
             return Some((*sent + held_for, "A and B arrive at the same instant".into()));
         }
         let seconds = held_for.as_millis() as f64 / 1e3;
-        Some((*sent, format!("A waits for {seconds} s before it {}", describe_access(access.as_ref()?))))
+        Some((*sent, format!("A waits for {seconds} s before it {}", describe_access(access.as_ref()?, "`"))))
     }
 
     fn step(&self, plot: &Plot<'_>, pair: &Pair<'_>, good: Option<&Self>) -> Step {

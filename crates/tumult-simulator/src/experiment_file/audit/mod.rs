@@ -45,6 +45,11 @@ impl PassState {
         Self { pass, captures, browser, redirected: vec![], has_repetitions: false }
     }
 
+    /// Returns whether a redirect has answered the write of its latest step.
+    pub(super) fn was_redirected(&self) -> bool {
+        self.redirected.last().is_some_and(|step| step + 1 == self.pass.sent.len())
+    }
+
     /// Sends the next step.
     pub(super) fn send(&mut self, step: &Request) -> Result<Answer, Failed> {
         let mut session = Session::new(&self.browser, Role::Step);

@@ -2,17 +2,18 @@
 
 use std::io::Read as _;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::Value;
 use tumult_runner::command::secrets::is_password_field;
 use tumult_scenario::audit::SAFE_METHODS;
 use tumult_scenario::requests::http;
-use url::form_urlencoded;
+use url::{Position, Url, form_urlencoded};
 
 use super::flow::Step;
 
 /// The headers that the client of a flow sets by itself, or that describe only the recorded client.
-const OMITTED: [&str; 17] = [
+const OMITTED: [&str; 19] = [
     "accept-encoding",
     "accept-language",
     "cache-control",
@@ -25,15 +26,18 @@ const OMITTED: [&str; 17] = [
     "if-none-match",
     "keep-alive",
     "origin",
+    "postman-token",
     "pragma",
     "referer",
     "traceparent",
     "transfer-encoding",
     "user-agent",
+    "x-request-id",
 ];
 /// The bytes that are escaped in a value of a URL. Those of placeholders are not.
 const ESCAPED: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'@').remove(b':').remove(b'{').remove(b'}');
+pub(super) const COOKIE: &str = "Cookie";
 /// Marks both ends of a string of JSON that stands for a number.
 const UNQUOTED: char = '\u{e000}';
 /// Maximum length of a reply after its decompression, in bytes.
@@ -47,6 +51,8 @@ pub(super) struct Call {
     /// The path and the query.
     pub(super) target: String,
     pub(super) headers: Vec<(String, String)>,
+    /// The cookies that the test has set by itself.
+    pub(super) own_cookies: Vec<(String, String)>,
     /// `None` if it is no text.
     pub(super) body: Option<String>,
     pub(super) status: u16,
@@ -92,6 +98,7 @@ impl Call {
             reply: decode(page, &reply_headers).unwrap_or_default(),
             headers,
             reply_headers,
+            ..Self::default()
         })
     }
 
@@ -103,15 +110,32 @@ impl Call {
         values(&self.reply_headers, name).next()
     }
 
+    /// Returns whether its reply redirects to the address of the `next` call.
+    pub(super) fn leads_to(&self, next: &Self) -> bool {
+        let location = self.reply_header("location").filter(|_| (300..400).contains(&self.status));
+        let target =
+            location.and_then(|location| Url::parse(&(self.origin.clone() + &self.target)).ok()?.join(location).ok());
+        target.is_some_and(|url| url[Position::BeforePath..Position::AfterQuery] == next.target)
+    }
+
+    /// Returns the user and the password of its basic authentication.
+    pub(super) fn basic_login(&self) -> Option<[String; 2]> {
+        let bytes = BASE64_STANDARD.decode(self.header("authorization")?.strip_prefix("Basic ")?).ok()?;
+        str::from_utf8(&bytes).ok()?.split_once(':').map(|(user, password)| [user.into(), password.into()])
+    }
+
     /// Returns the names and the values of the cookies that it sends.
     pub(super) fn cookies(&self) -> impl Iterator<Item = (&str, &str)> {
         values(&self.headers, "cookie").flat_map(|all| all.split(';')).filter_map(|pair| pair.trim().split_once('='))
     }
 
-    /// Returns the value that its reply gives to a cookie.
+    /// Returns the names and the values of the cookies that its reply sets.
+    pub(super) fn new_cookies(&self) -> impl Iterator<Item = (&str, &str)> {
+        values(&self.reply_headers, "set-cookie").filter_map(|cookie| cookie.split(';').next()?.split_once('='))
+    }
+
     pub(super) fn sets_cookie(&self, name: &str) -> Option<&str> {
-        values(&self.reply_headers, "set-cookie")
-            .find_map(|cookie| cookie.split(';').next()?.strip_prefix(name)?.strip_prefix('='))
+        self.new_cookies().find(|(own, _)| *own == name).map(|(_, value)| value)
     }
 
     pub(super) fn path(&self) -> &str {
@@ -138,6 +162,7 @@ impl Call {
             method: "GET".into(),
             target: target.into(),
             headers: headers.cloned().collect(),
+            own_cookies: self.own_cookies.clone(),
             body: Some(String::new()),
             ..Self::default()
         }
@@ -156,7 +181,8 @@ impl Call {
     /// Returns the step that sends it with other values.
     pub(super) fn rewrite(&self, replace: Replace<'_>) -> Step {
         let url = self.origin.clone() + &self.rewrite_target(replace);
-        let mut step = Step { url, method: self.method.clone(), ..Step::default() };
+        let is_redirected = self.writes() && (300..400).contains(&self.status);
+        let mut step = Step { url, method: self.method.clone(), is_redirected, ..Step::default() };
         for (name, value) in self.headers.iter().filter(|(name, value)| is_kept(name, value)) {
             // A credential follows the name of its scheme.
             let (scheme, text) = value.split_at(value.rfind(' ').map_or(0, |space| space + 1));
@@ -164,6 +190,11 @@ impl Call {
             let new = (!is_format).then(|| replace(slot(Part::Header, name, text))).flatten();
             step.headers.push((name.clone(), new.map_or_else(|| value.clone(), |new| format!("{scheme}{new}"))));
         }
+        let mut cookie = |(name, text): &(String, String)| {
+            format!("{name}={}", replace(slot(Part::Header, COOKIE, text)).as_ref().unwrap_or(text))
+        };
+        let cookies = self.own_cookies.iter().map(&mut cookie).reduce(|all, next| all + "; " + &next);
+        step.headers.extend(cookies.map(|all| (COOKIE.into(), all)));
         let (body, kind) = (self.body.as_deref().unwrap_or_default(), self.header("content-type").unwrap_or_default());
         if let Ok(mut json @ (Value::Object(_) | Value::Array(_))) = serde_json::from_str(body) {
             rewrite_json(&mut json, "", replace);

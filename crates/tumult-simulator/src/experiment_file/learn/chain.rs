@@ -29,6 +29,8 @@ pub(super) struct Chain {
     pub(super) has_history: bool,
     /// Whether it sends the recorded `Host`, and takes a redirect of the write as its result.
     pub(super) is_literal: bool,
+    /// Whether its setup begins with the first reads of the test.
+    pub(super) has_preamble: bool,
     pub(super) read: Option<Read>,
 }
 
@@ -100,16 +102,20 @@ impl Chain {
             let own: Vec<_> =
                 captures.iter().filter(|(_, place)| place.call == index).map(|(name, place)| (name, place)).collect();
             let template = |text: &str| templates.get(text).map_or_else(|| text.into(), String::clone);
-            step.expect = (!own.is_empty()).then(|| patterns::capturing(&call.reply, &own, &template));
+            step.expect = match &own[..] {
+                [] => patterns::of_success(&call.reply).filter(|_| call.writes()),
+                _ => Some(patterns::capturing(&call.reply, &own, &template)),
+            };
             let logs_in = members
                 .keys()
                 .any(|other| *other <= self.write && recording.cookie_sources(*other).any(|source| source == index));
-            step.is_shared = *is_setup && self.user == User::Common && call.writes() && own.is_empty() && !logs_in;
+            step.is_shared = *is_setup && (self.user == User::Common || !call.writes()) && own.is_empty() && !logs_in;
             if self.is_literal {
                 step.headers.extend(call.header("host").map(|host| ("Host".into(), host.into())));
                 step.status =
                     Some(call.status).filter(|status| *status >= 300 && index == self.write && own.is_empty());
             }
+            credentials.hide_in(&mut step);
             if *is_setup { &mut flow.setup } else { &mut flow.steps }.push(Step { varied, ..step });
         }
         if let (Some(Read { status, shown, .. }), [.., write, last]) = (&self.read, &mut flow.steps[..]) {
@@ -156,12 +162,15 @@ impl Chain {
     /// Returns the write and all that it needs. Each call depends only on earlier ones, so the latest is completed first.
     fn members<'a>(&self, recording: &'a Recording) -> Members<'a> {
         let mut open = BTreeMap::from_iter(self.history(recording).chain([self.write]).map(|index| (index, false)));
+        open.extend(recording.preamble().filter(|_| self.has_preamble).map(|index| (index, true)));
         let mut members = Members::new();
         while let Some((index, is_setup)) = open.pop_last() {
             let values = recording.values(index);
             let of_values =
                 values.iter().flat_map(|(slot, origin)| sources(origin).map(|source| (source, is_credential(slot))));
-            for (source, is_login) in of_values.chain(recording.cookie_sources(index).map(|source| (source, true))) {
+            for (source, is_login) in of_values.chain(
+                recording.cookie_sources(index).chain(recording.registration(index)).map(|source| (source, true)),
+            ) {
                 if source < index {
                     *open.entry(source).or_default() |= is_setup || is_login && self.user != User::OfPass;
                 }

@@ -1,23 +1,39 @@
 //! [`Credentials`]: the secrets that a test has sent, and the variables that stand for them in its flows.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use tumult_runner::command::secrets::in_variable;
 
-use super::call::{Call, Part, Slot};
+use super::call::{COOKIE, Call, Part, Slot};
+use super::flow::Step;
 use crate::experiment_file::placeholders::Capture;
 use crate::experiment_file::variables::PREFIX;
+
+/// A shorter value of a variable would also occur by chance.
+const LEN_MIN: usize = 6;
 
 #[derive(Debug)]
 pub(super) struct Credentials {
     /// The name of the variable for each secret.
     names: BTreeMap<String, String>,
+    /// The secrets that the user has passed, which count wherever they occur.
+    passed: Vec<String>,
 }
 
 impl Credentials {
-    /// Finds the secrets of some calls. One that is the value of a `known` variable gets its name.
-    pub(super) fn of(calls: &[Call], known: &BTreeMap<String, String>) -> Self {
-        let (mut names, mut counts) = (BTreeMap::<String, String>::new(), BTreeMap::<String, usize>::new());
+    /// Finds the secrets of some calls. One that is the value of a `known` variable gets its name, and the values of the
+    /// `passed` ones are all secrets.
+    pub(super) fn of(calls: &[Call], known: &BTreeMap<String, String>, passed: &[String]) -> Self {
+        let is_secret = |(name, value): &(&String, &String)| {
+            let is_passed = passed.contains(name) && !Path::new(value).exists();
+            value.len() >= LEN_MIN && (is_passed || in_variable(name, value).contains(value))
+        };
+        let given = known.iter().filter(is_secret).map(|(name, value)| (value.clone(), name.clone()));
+        let (mut names, mut counts): (BTreeMap<_, _>, BTreeMap<String, usize>) = (given.collect(), BTreeMap::new());
+        let mut passed: Vec<String> = names.keys().cloned().collect();
+        passed.sort_by_key(|secret| Reverse(secret.len()));
         for slot in calls.iter().flat_map(Call::slots) {
             for secret in secrets_in(&slot) {
                 let invent = || loop {
@@ -32,7 +48,7 @@ impl Credentials {
                 names.entry(secret).or_insert_with(|| given.unwrap_or_else(invent));
             }
         }
-        Self { names }
+        Self { names, passed }
     }
 
     pub(super) fn is_secret(slot: &Slot) -> bool {
@@ -43,9 +59,25 @@ impl Credentials {
     pub(super) fn hide(&self, slot: &Slot) -> Option<String> {
         const DISTINCTIVE_LEN: usize = 8;
         let whole = (slot.text.len() >= DISTINCTIVE_LEN).then(|| slot.text.clone());
-        let mut known =
-            whole.into_iter().chain(secrets_in(slot)).filter_map(|secret| self.names.get_key_value(&secret));
+        let mut known = whole
+            .into_iter()
+            .chain(secrets_in(slot))
+            .chain(self.passed.iter().filter(|secret| slot.text.contains(*secret)).cloned())
+            .filter_map(|secret| self.names.get_key_value(&secret));
         known.next().map(|(secret, name)| slot.text.replace(secret, &format!("{{{PREFIX}{name}}}")))
+    }
+
+    /// Replaces the passed secrets that a step has outside its values, as within an upload.
+    pub(super) fn hide_in(&self, step: &mut Step) {
+        for text in step.headers.iter_mut().map(|(_, value)| value).chain([&mut step.url, &mut step.send]) {
+            *text = self.without_passed(text);
+        }
+    }
+
+    pub(super) fn without_passed(&self, text: &str) -> String {
+        self.passed
+            .iter()
+            .fold(text.into(), |text, secret| text.replace(secret, &format!("{{{PREFIX}{}}}", self.names[secret])))
     }
 
     /// Returns the name and the value of each variable.
@@ -63,8 +95,8 @@ impl Credentials {
 fn secrets_in(slot: &Slot) -> Vec<String> {
     // The segment before a value of a path does not announce it, as in `/token/refresh`.
     let name = if slot.part == Part::Path { "" } else { &slot.name };
-    let mut all = in_variable(name, &slot.text);
+    let mut all = if name == COOKIE { vec![slot.text.clone()] } else { in_variable(name, &slot.text) };
     all.retain(|secret| slot.text.contains(secret));
-    all.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+    all.sort_by_key(|secret| Reverse(secret.len()));
     all
 }

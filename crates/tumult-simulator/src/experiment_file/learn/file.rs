@@ -18,7 +18,7 @@ pub(super) fn draft(path: &Path) -> Result<&'static str, String> {
     let absolute = std::path::absolute(path).map_err(|error| unwritable(path, &error))?;
     let compose = COMPOSE_FILES.into_iter().find(|name| absolute.with_file_name(name).is_file()).ok_or_else(|| {
         let shown = path.display();
-        format!("{shown} does not exist, and its folder has no Compose file; describe your machines there, as in docs/auto.md")
+        format!("{shown} does not exist, and its folder has no Compose file; describe your machines there, as in docs/deployment.md")
     })?;
     let folder = absolute.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
     let title = if folder.contains(char::is_alphanumeric) { &folder } else { "service" };

@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use super::call::encode;
 
-/// The interval between the passes of a learned flow.
-pub(super) const EVERY: Duration = Duration::from_secs(1);
 const CONTENT_TYPE: &str = "content-type";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Flow {
     pub(super) name: String,
+    pub(super) every: Duration,
     pub(super) setup: Vec<Step>,
     pub(super) steps: Vec<Step>,
 }
@@ -28,6 +27,8 @@ pub(super) struct Step {
     pub(super) expect: Option<String>,
     /// Whether it belongs to a setup, but only one client may send it, such as the registration of a common user.
     pub(super) is_shared: bool,
+    /// Whether it is a write that a redirect has answered. A form that is refused often gets status 200 instead.
+    pub(super) is_redirected: bool,
     /// Its own values that differ from pass to pass.
     pub(super) varied: Vec<String>,
 }
@@ -62,6 +63,8 @@ impl Step {
             ("send", (!self.send.is_empty()).then(|| string(&self.send))),
             ("form", (!self.form.is_empty()).then(|| table(&self.form))),
             ("status", self.status.map(|status| status.to_string())),
+            // A client that logs in again would repeat a read of its setup.
+            ("only_reads", (self.is_shared && self.method == "GET").then(|| false.to_string())),
             ("expect", self.expect.as_deref().map(string)),
         ];
         inline(keys.into_iter().filter_map(|(key, value)| Some((key.into(), value?))))
@@ -89,7 +92,7 @@ impl Flow {
 impl Display for Flow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let common = self.common_headers();
-        writeln!(f, "name = {}\nevery = \"{}s\"", string(&self.name), EVERY.as_secs())?;
+        writeln!(f, "name = {}\nevery = \"{}s\"", string(&self.name), self.every.as_secs())?;
         common.iter().try_for_each(|(name, value)| writeln!(f, "headers.{} = {}", key(name), string(value)))?;
         for (name, steps) in [("setup", &self.setup), ("request", &self.steps)] {
             if !steps.is_empty() {

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use percent_encoding::percent_decode_str;
 use tumult_base::{VecMap, fixed_words, is_value};
 
-use super::call::{Call, Part, Slot};
+use super::call::{COOKIE, Call, Part, Slot};
 
 /// A value of this length does not occur twice by chance, if it has digits.
 const UNIQUE_LEN: usize = 8;
@@ -15,10 +15,14 @@ const UNIQUE_LEN: usize = 8;
 const UNIQUE_WORD_LEN: usize = 20;
 /// An item of a list lies within this number of bytes around its ID.
 const ITEM_LEN: usize = 400;
+/// Maximum number of the calls of a preamble.
+const PREAMBLE_MAX: usize = 3;
 /// The last words in the names of IDs.
 const IDS: [&str; 11] = ["id", "ids", "pk", "uid", "uuid", "guid", "slug", "key", "number", "code", "ref"];
 /// The same for the texts by which users name things.
-const NAMES: [&str; 8] = ["name", "username", "user", "login", "email", "handle", "title", "label"];
+const CAPTIONS: [&str; 3] = ["name", "title", "label"];
+/// The same for users.
+const USERS: [&str; 5] = ["username", "user", "login", "email", "handle"];
 
 #[derive(Debug)]
 pub(super) struct Recording {
@@ -51,15 +55,22 @@ pub(super) struct Place {
 }
 
 impl Recording {
-    /// Takes the calls in their order. The reply to a write that redirects becomes that of its next page.
+    /// Takes the calls in their order. The reply to a call that redirects becomes that of its next page.
     pub(super) fn new(mut calls: Vec<Call>) -> Self {
         for index in (1..calls.len()).rev() {
             let [call, next] = calls.get_disjoint_mut([index - 1, index]).expect("the indexes differ");
-            let location = call.reply_header("location").filter(|_| (300..400).contains(&call.status));
-            if location.is_some_and(|location| !next.writes() && location.ends_with(&next.target)) {
+            // After 307 and 308, the next call repeats the request.
+            if call.leads_to(next) && call.status < 307 {
                 call.reply.clone_from(&next.reply);
                 call.reply_headers.extend(next.reply_headers.iter().cloned());
+                next.method = "GET".into();
             }
+        }
+        let mut of_service = BTreeSet::<String>::new();
+        for call in &mut calls {
+            let own = call.cookies().filter(|(name, _)| !of_service.contains(*name));
+            call.own_cookies = own.map(|(name, value)| (name.into(), value.into())).collect();
+            of_service.extend(call.new_cookies().map(|(name, _)| name.into()));
         }
         let (slots, origins) = calls.iter().map(|call| (call.slots(), OnceLock::new())).unzip();
         Self { calls, slots, origins }
@@ -75,6 +86,11 @@ impl Recording {
             stored.extend(names.map(|slot| slot.text.clone()));
         }
         let mut routes: Vec<_> = routes.iter().map(|(route, calls)| (route.clone(), calls.clone())).collect();
+        // A test also sends requests for things that do not exist, whose names no write has stored.
+        let has_success = |calls: &[usize]| calls.iter().any(|call| self.calls[*call].has_succeeded());
+        let working: Vec<String> =
+            routes.iter().filter(|(_, calls)| has_success(calls)).map(|(route, _)| route.clone()).collect();
+        routes.retain(|(route, calls)| has_success(calls) || !working.iter().any(|other| is_instance(route, other)));
         routes.sort_by_key(|(_, calls)| calls[0]);
         routes
     }
@@ -96,6 +112,19 @@ impl Recording {
         call.slots().into_iter().map(with_origin).collect()
     }
 
+    /// Returns the reads with which the test begins. One of them may create the tables, although it is a `GET`.
+    pub(super) fn preamble(&self) -> impl Iterator<Item = usize> {
+        let reads = self.calls.iter().take(PREAMBLE_MAX).take_while(|call| !call.writes());
+        (0..reads.count()).filter(|index| self.calls[*index].has_succeeded())
+    }
+
+    /// Returns the write that has registered the user of a call with basic authentication.
+    pub(super) fn registration(&self, index: usize) -> Option<usize> {
+        let login = self.calls[index].basic_login()?;
+        let has = |other: usize, text: &String| self.slots[other].iter().any(|slot| slot.text == *text);
+        self.successes(index).map(|(other, _)| other).find(|other| login.iter().all(|text| has(*other, text)))
+    }
+
     /// Returns the calls that have set the cookies of another. A session may be renewed with each reply, so a login counts most.
     pub(super) fn cookie_sources(&self, index: usize) -> impl Iterator<Item = usize> {
         self.calls[index].cookies().filter_map(move |(name, value)| {
@@ -114,7 +143,11 @@ impl Recording {
         let refers = slot.part == Part::Path && !slot.name.is_empty() || slot.part != Part::Header && is_name(slot);
         let is_source = |(index, write): &(usize, &Call)| {
             // A small number also has to be of the same kind of thing.
-            let is_same = |own: &Slot| own.text == slot.text && (!is_number(&own.text) || is_about(slot, write));
+            let is_same = |own: &Slot| {
+                // Two things of different kinds can have the same name.
+                let is_namesake = slot.part == Part::Body && own.name == slot.name && CAPTIONS.contains(&&*slot.name);
+                own.text == slot.text && !is_namesake && (!is_number(&own.text) || is_about(slot, write))
+            };
             let creates =
                 |(own, origin): &(Slot, Origin)| is_same(own) && *origin == Origin::Own && names_new(write, own);
             write.writes()
@@ -203,9 +236,18 @@ fn route(call: &Call, stored: &BTreeSet<String>) -> String {
     format!("{} {}", call.method, step.url[call.origin.len()..].split('?').next().unwrap_or_default())
 }
 
+/// Returns whether a route is a `general` one with names in place of IDs.
+fn is_instance(route: &str, general: &str) -> bool {
+    let [ours, theirs] = [route, general].map(|route| route.split('/').collect::<Vec<_>>());
+    ours.len() == theirs.len() && ours.iter().zip(theirs).all(|(own, other)| *own == other || other == "{id}")
+}
+
 fn cookie_in(call: &Call, slot: &Slot) -> Option<Origin> {
     let has_value = |(_, value): &(&str, &str)| percent_decode_str(value).decode_utf8_lossy() == slot.text;
-    call.cookies().find(has_value).filter(|_| is_unique(&slot.text)).map(|(name, _)| Origin::Cookie(name.into()))
+    call.cookies()
+        .find(has_value)
+        .filter(|_| is_unique(&slot.text) && slot.name != COOKIE)
+        .map(|(name, _)| Origin::Cookie(name.into()))
 }
 
 /// Returns whether a value of a write is probably the name of the thing that it creates.
@@ -220,7 +262,7 @@ pub(super) fn names_new(write: &Call, slot: &Slot) -> bool {
 }
 
 fn is_name(slot: &Slot) -> bool {
-    has_last_word(&slot.name, &IDS) || has_last_word(&slot.name, &NAMES)
+    [&IDS[..], &CAPTIONS, &USERS].iter().any(|words| has_last_word(&slot.name, words))
 }
 
 /// Returns whether the path of a call has the kind of thing that a value names.

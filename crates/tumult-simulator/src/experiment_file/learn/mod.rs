@@ -52,6 +52,8 @@ struct Route {
     client: String,
     /// The indexes of its successful calls.
     writes: Vec<usize>,
+    /// Whether its flow begins with the first reads of the test.
+    has_preamble: bool,
     /// Its chain or the reason for which it has none, once that is known.
     result: Option<Result<Chain, String>>,
     /// Whether it may damage other flows, so that it must run once more: a guess has done so, or there was no other flow yet.
@@ -59,6 +61,10 @@ struct Route {
 }
 
 impl Route {
+    const fn is_learned(&self) -> bool {
+        matches!(self.result, Some(Ok(_)))
+    }
+
     const fn is_open(&self) -> bool {
         self.result.is_none() || self.is_suspect
     }
@@ -89,10 +95,10 @@ pub(crate) fn run(path: &Path, settings: &[String], command: &[String]) -> Resul
     say("recording the requests of the test");
     let traffic = runs::record(definition, path);
     let known = definition.test.iter().flat_map(|test| test.env.clone()).chain(variables::stored(path)?);
-    let credentials = Credentials::of(&traffic.recording.calls, &known.collect());
+    let credentials = Credentials::of(&traffic.recording.calls, &known.collect(), settings);
     secrets.values.extend(credentials.variables().map(|(_, secret)| secret.clone()));
     secrets.hide_in(path.parent().unwrap_or(path), &[&path.to_string_lossy()]);
-    let routes = routes_of(&traffic)?;
+    let routes = routes_of(&traffic, &credentials)?;
     if let Some(failure) = &traffic.failure {
         say(&format!("the test has failed, so routes may be missing: {failure}"));
     }
@@ -131,7 +137,7 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
     say(&format!("trying flows for {} among {requests}", counted(total, "writing route")));
     // The known routes are tried too, since a new flow must not damage theirs.
     let is_new = |name: &String| whole.clients().all(|(_, client)| client.name != *name);
-    let mut routes = runs::find_chains(material, path, routes)?;
+    let mut routes = best_chains(material, path, routes)?;
     let mut flows = keep_compatible(material, path, &mut routes, whole.workload.len() + 1)?;
     flows.retain(|flow| is_new(&flow.name));
     routes.retain(|route| is_new(&route.client));
@@ -140,9 +146,7 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
     }
     let covered = total - routes.len() + flows.len();
     if covered == 0 {
-        return Err(
-            "no flow passes repeatedly; let the test create its data by HTTP, or `prepare` it in the file".into()
-        );
+        return Err("no flow passes repeatedly; docs/reference/learning.md lists the usual causes".into());
     }
     if !flows.is_empty() {
         let text = file::with_flows(path, &flows)?;
@@ -152,6 +156,20 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
     let (flows, total) = (counted(flows.len(), "flow"), counted(total, "writing route"));
     say(&format!("added {flows} to {}, which covers {covered} of {total}", path.display()));
     Ok(())
+}
+
+/// Tries the routes. If most of them fail, it tries them again after the first reads of the test.
+fn best_chains(material: &Arc<Material>, path: &Path, routes: Vec<Route>) -> Result<Vec<Route>, String> {
+    let count = |routes: &[Route]| routes.iter().filter(|route| route.is_learned()).count();
+    let plain = runs::find_chains(material, path, routes.clone())?;
+    if 2 * count(&plain) >= routes.iter().filter(|route| route.is_open()).count()
+        || material.recording.preamble().next().is_none()
+    {
+        return Ok(plain);
+    }
+    let routes = routes.into_iter().map(|route| Route { has_preamble: true, ..route }).collect();
+    let prepared = runs::find_chains(material, path, routes)?;
+    Ok(if count(&prepared) > count(&plain) { prepared } else { plain })
 }
 
 /// Stores the variables in the `text` of an experiment, unless its next run would find them anyway.
@@ -170,9 +188,10 @@ fn store_secrets(path: &Path, credentials: &Credentials, text: &str) -> Result<(
 }
 
 /// Returns the writing routes. Those with a password come last, since a service may give its first user special rights.
-fn routes_of(traffic @ Traffic { recording, .. }: &Traffic) -> Result<Vec<Route>, String> {
+fn routes_of(traffic @ Traffic { recording, .. }: &Traffic, credentials: &Credentials) -> Result<Vec<Route>, String> {
     let mut names = BTreeSet::new();
     let route = |(name, mut writes): (String, Vec<usize>)| {
+        let name = credentials.without_passed(&name);
         let words = fixed_words(&name).collect::<Vec<_>>().join("-").to_ascii_lowercase();
         let words: String = words.chars().take(NAME_LEN_MAX).collect();
         let mut choices = std::iter::once(words.clone()).chain((2..).map(|number| format!("{words}-{number}")));
@@ -186,7 +205,14 @@ fn routes_of(traffic @ Traffic { recording, .. }: &Traffic) -> Result<Vec<Route>
         } else {
             format!("it never succeeds in the test, which gets status {status}")
         };
-        Route { name, client, result: writes.is_empty().then_some(Err(reason)), is_suspect: false, writes }
+        Route {
+            name,
+            client,
+            result: writes.is_empty().then_some(Err(reason)),
+            is_suspect: false,
+            has_preamble: false,
+            writes,
+        }
     };
     let mut routes: Vec<Route> = recording.writing_routes().into_iter().map(route).collect();
     routes.sort_by_key(|route| route.writes.first().is_some_and(|write| recording.calls[*write].sends_password()));
@@ -200,6 +226,9 @@ fn routes_of(traffic @ Traffic { recording, .. }: &Traffic) -> Result<Vec<Route>
 fn why_no_writes(Traffic { recording, is_encrypted, failure }: &Traffic) -> String {
     match (failure, recording.calls.len()) {
         _ if *is_encrypted => "the test uses TLS, which hides its requests; let it use plain HTTP".into(),
+        (Some(failure), 0) => {
+            format!("no request has reached a machine; only its `ready.port` is on `localhost`: {failure}")
+        }
         (Some(failure), _) => format!("the run has failed before any write: {failure}"),
         (None, 0) => {
             "the test has sent no HTTP request to a machine of the file, and a client that calls the application \

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use regex_lite::escape;
+use serde_json::{Map, Value};
 use tumult_base::OrderBy;
 
 use super::links::{Place, is_number, label};
@@ -32,6 +33,17 @@ pub(super) fn capturing(reply: &str, places: &[(&String, &Place)], template: &dy
     }
     let pattern = parts.join(".*?");
     if pattern.contains(".*") { format!("(?s){pattern}") } else { pattern }
+}
+
+/// Returns the pattern for the field by which a reply reports its success. Such a service may refuse with status 200 too.
+pub(super) fn of_success(reply: &str) -> Option<String> {
+    let fields: Map<String, Value> = serde_json::from_str(reply).ok()?;
+    let is_success = |value: &Value| {
+        *value == true || value.as_str().is_some_and(|text| ["ok", "success"].contains(&&*text.to_ascii_lowercase()))
+    };
+    let (name, value) =
+        ["status", "success", "ok", "result"].into_iter().find_map(|name| fields.get_key_value(name))?;
+    is_success(value).then(|| format!(r#""{name}": *{value}"#))
 }
 
 /// Returns the pattern for a text with `{n}`, which a larger number does not match.
@@ -86,6 +98,12 @@ mod tests {
         let form = |token: &str| format!("<input name=\"a\" value=\"b\">\n<input name=\"csrf\" value=\"{token}\">");
         assert_eq!(captured(&form("k3y"), "k3y", None, &form("x+/9=")), "x+/9=");
         assert_eq!(captured("t0ken\n", "t0ken", None, "0ther\n"), "0ther");
+    }
+
+    #[test]
+    fn only_a_reported_success_is_expected() {
+        assert_eq!(of_success(r#"{"id": 1, "status": "OK"}"#).unwrap(), r#""status": *"OK""#);
+        assert_eq!(of_success(r#"{"status": "draft"}"#).or(of_success(r#"{"ok": false}"#)), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::thread;
+use std::time::Duration;
 
 use tumult_base::message::Meaning;
 use tumult_scenario::requests::Exchange;
@@ -13,7 +14,7 @@ use tumult_sim::{Sim, process};
 
 use super::call::Call;
 use super::chain::Chain;
-use super::flow::{EVERY, Flow};
+use super::flow::Flow;
 use super::links::Recording;
 use super::trial::{Material, Trial, Visitor};
 use super::{LEARNER, Route};
@@ -134,15 +135,14 @@ fn try_routes(material: &Material, state: &Mutex<Search>) {
         let is_repetition = route.is_suspect;
         let result = match route.result {
             Some(Ok(chain)) => trial.repeat(&chain).map(|_| chain),
-            _ => trial.learn(&route.writes),
+            _ => trial.learn(&route.writes, route.has_preamble),
         };
         let check =
             |(name, visitor): &mut (String, Visitor)| Some(format!("it breaks `{name}`: {}", visitor.check().err()?));
         let damage = witness.as_mut().and_then(check);
         route.result = Some(damage.clone().filter(|_| is_repetition).map_or(result, Err));
         witness = witness.or_else(|| as_witness(&mut trial, &route));
-        route.is_suspect =
-            !is_repetition && matches!(route.result, Some(Ok(_))) && (damage.is_some() || witness.is_none());
+        route.is_suspect = !is_repetition && route.is_learned() && (damage.is_some() || witness.is_none());
         with(state, |(routes, current)| (routes[index], *current) = (route, None));
         if damage.is_some() {
             return;
@@ -160,7 +160,8 @@ pub(super) fn run_together(
     let failure = with_client(material, (file, 2), &state, |material, state| {
         let (mut trial, flows) = (Trial::new(material), with(state, |(flows, _)| flows.clone()));
         let visitors: Vec<_> = flows.iter().map(|flow| trial.set_up(flow)).collect();
-        let start = |visitor: Result<Visitor, String>| thread::spawn(move || visitor?.repeat(EVERY));
+        let every = flows[0].every;
+        let start = |visitor: Result<Visitor, String>| thread::spawn(move || visitor?.repeat(every));
         let threads: Vec<_> = visitors.into_iter().map(start).collect();
         let results = threads.into_iter().map(|thread| thread.join().expect("a panic fails the run").err()).collect();
         with(state, |(_, failures)| *failures = results);
@@ -171,12 +172,15 @@ pub(super) fn run_together(
 /// Returns the flows of the routes that have a chain. A shared step goes to the first that needs it.
 pub(super) fn flows_of(material: &Material, routes: &[Route], first_tag: usize) -> Vec<Flow> {
     let (mut sent, mut flows) = (BTreeSet::new(), vec![]);
+    // Each run of a search repeats all passes, so together they come about once per second.
+    let count = routes.iter().filter(|route| route.is_learned()).count() as u64;
+    let every = Duration::from_secs(count.min(material.definition.phases.baseline().as_secs()).max(1));
     for route in routes {
         if let Some(Ok(chain)) = &route.result {
             let tag = first_tag + flows.len();
             let flow = chain.flow(&material.recording, &material.credentials, tag).without(&sent);
             sent.extend(flow.setup.iter().filter(|step| step.is_shared).cloned());
-            flows.push(Flow { name: route.client.clone(), ..flow });
+            flows.push(Flow { name: route.client.clone(), every, ..flow });
         }
     }
     flows

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::chain::{Chain, Read, User, Varied};
 use super::credentials::Credentials;
-use super::flow::{EVERY, Flow, Step};
+use super::flow::{Flow, Step};
 use super::links::Recording;
 use crate::experiment_file::audit::PassState;
 use crate::experiment_file::definition::{Client, Definition, Request};
@@ -25,6 +25,8 @@ const COMPARED_MAX: usize = 20;
 const GUESSES_MAX: usize = 24;
 /// The time after which a request is repeated if it has met a rate limit.
 const LIMIT_WINDOW: Duration = Duration::from_secs(61);
+/// The time between two passes, as long as a flow runs alone.
+const EVERY: Duration = Duration::from_secs(1);
 /// The time for work that follows a reply.
 const SETTLING: Duration = Duration::from_millis(200);
 
@@ -50,6 +52,7 @@ pub(super) struct Trial<'a> {
 /// A client whose setup has succeeded.
 pub(super) struct Visitor {
     client: &'static Client,
+    steps: Vec<Step>,
     browser: Browser,
     captures: Vec<Capture>,
     passes: u64,
@@ -62,11 +65,14 @@ impl<'a> Trial<'a> {
     }
 
     /// Returns the first guess for some `writes` of a route that works, or the reason for which the first one fails.
-    pub(super) fn learn(&mut self, writes: &[usize]) -> Result<Chain, String> {
+    pub(super) fn learn(&mut self, writes: &[usize], has_preamble: bool) -> Result<Chain, String> {
         let Material { recording, credentials, .. } = self.material;
         let (mut tried, mut reason) = (BTreeSet::new(), None);
-        let mut guesses: Vec<Vec<Chain>> = writes.iter().take(COMPARED_MAX).map(|write| self.guesses(*write)).collect();
-        guesses.sort_by_cached_key(|guesses| guesses[0].len(recording));
+        let mut guesses: Vec<Vec<Chain>> =
+            writes.iter().take(COMPARED_MAX).map(|write| self.guesses(*write, has_preamble)).collect();
+        guesses.sort_by_cached_key(|guesses| {
+            (recording.calls[guesses[0].write].sends_password(), guesses[0].len(recording))
+        });
         for guesses in guesses.into_iter().take(WRITES_MAX) {
             let flows = guesses.into_iter().map(|chain| (chain.flow(recording, credentials, 0), chain));
             let new = flows.filter(|(flow, _)| tried.insert(flow.clone()));
@@ -74,7 +80,9 @@ impl<'a> Trial<'a> {
                 if reason.is_some() && self.broken.contains(&setup) {
                     continue;
                 }
-                let visitor = self.start(&chain).inspect_err(|_| _ = self.broken.insert(setup));
+                // The setup of a common user must work for a second client too.
+                let first = if chain.user == User::Common { self.start(&chain).map(drop) } else { Ok(()) };
+                let visitor = first.and_then(|()| self.start(&chain)).inspect_err(|_| _ = self.broken.insert(setup));
                 match visitor.and_then(|mut visitor| visitor.repeat(SETTLING)) {
                     Ok(()) => {
                         self.usual_user = if chain.user == User::OfPass { self.usual_user } else { chain.user };
@@ -88,9 +96,9 @@ impl<'a> Trial<'a> {
     }
 
     /// Returns the guesses for a write, beginning with those that are most likely to work and best for a search.
-    fn guesses(&self, write: usize) -> Vec<Chain> {
+    fn guesses(&self, write: usize, has_preamble: bool) -> Vec<Chain> {
         let other = if self.usual_user == User::Common { User::OfClient } else { User::Common };
-        let mut users = [self.usual_user, User::OfPass, other];
+        let mut users = [self.usual_user, other, User::OfPass];
         // A new password, or the removal of an account, must not lock the other clients out.
         let call = &self.material.recording.calls[write];
         let names_nothing = || {
@@ -110,7 +118,7 @@ impl<'a> Trial<'a> {
             for (user_rank, user) in users.into_iter().enumerate() {
                 for (has_history, is_literal) in [(false, false), (true, false), (false, true)] {
                     let doubt = value_rank.min(2) + user_rank + usize::from(has_history) + 2 * usize::from(is_literal);
-                    all.push((doubt, Chain { write, user, varied, has_history, is_literal, read: None }));
+                    all.push((doubt, Chain { write, user, varied, has_history, is_literal, has_preamble, read: None }));
                 }
             }
         }
@@ -156,7 +164,7 @@ impl<'a> Trial<'a> {
 
     fn flow(&self, chain: &Chain) -> Flow {
         let flow = chain.flow(&self.material.recording, &self.material.credentials, self.tag);
-        Flow { name: super::LEARNER.into(), ..flow }
+        Flow { name: super::LEARNER.into(), every: EVERY, ..flow }
     }
 
     /// Makes the setup and the passes of a chain.
@@ -183,11 +191,12 @@ impl<'a> Trial<'a> {
         let client: &Client = Box::leak(Box::new(client));
         let (browser, mut captures) = (Browser::new(client), vec![]);
         for (request, step) in client.setup.iter().zip(&flow.setup) {
-            let answer = patiently(|| send(&mut Session::new(&browser, Role::Setup), request, 1, &captures));
-            captures = answer.map_err(|failed| describe(request, &failed))?.captures;
+            let mut session = Session::new(&browser, Role::Setup);
+            let answer = patiently(|| send(&mut session, request, 1, &captures));
+            captures = as_recorded(answer, (request, step), session.tab.was_written())?.captures;
             self.sent.extend(step.is_shared.then(|| step.clone()));
         }
-        Ok(Visitor { client, browser, captures, passes: 0, last: None })
+        Ok(Visitor { client, steps: flow.steps.clone(), browser, captures, passes: 0, last: None })
     }
 }
 
@@ -201,8 +210,11 @@ impl Visitor {
         self.passes += 1;
         let pass = self.last.insert(PassState::new(self.passes, &self.captures, &self.browser));
         let prefix = if self.passes > 1 { format!("in pass {}, ", self.passes) } else { String::new() };
-        let mut steps = self.client.request.0.iter();
-        steps.try_for_each(|step| pass.send(step).map(drop).map_err(|failed| prefix.clone() + &describe(step, &failed)))
+        for (request, step) in self.client.request.0.iter().zip(&self.steps) {
+            let answer = pass.send(request);
+            as_recorded(answer, (request, step), pass.was_redirected()).map_err(|why| prefix.clone() + &why)?;
+        }
+        Ok(())
     }
 
     /// Checks that the data of its last pass remains, and that a further pass works.
@@ -224,6 +236,19 @@ fn patiently(mut send: impl FnMut() -> Result<Answer, Failed>) -> Result<Answer,
         thread::sleep(LIMIT_WINDOW);
         send()
     })
+}
+
+/// Returns the answer to a step, unless it lacks the redirect that the test has got.
+fn as_recorded(
+    answer: Result<Answer, Failed>,
+    (request, step): (&Request, &Step),
+    is_redirected: bool,
+) -> Result<Answer, String> {
+    let answer = answer.map_err(|failed| describe(request, &failed))?;
+    if step.is_redirected && step.status.is_none() && !is_redirected {
+        return Err(describe(request, &"the test has got a redirect, but the flow gets a page".into()));
+    }
+    Ok(answer)
 }
 
 fn describe(request: &Request, failed: &Failed) -> String {

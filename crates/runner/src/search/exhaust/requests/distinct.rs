@@ -212,7 +212,7 @@ pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
     const MESSAGES_MAX: usize = 4;
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| &run.process_names[it as usize]);
     if let Some(access) = &exchange.access {
-        return format!("{sender} {}", describe_access(access));
+        return format!("{sender} {}", describe_access(access, ""));
     }
     let Some(main) = main_message(exchange) else {
         return format!("{sender} -> {receiver} a request of {}", counted(exchange.len, "byte"));

@@ -81,7 +81,7 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
     let mut latest = VecMap::<(u32, Option<i32>), usize>::new();
     for (index, call) in all.iter().enumerate().filter(|(index, _)| !claimed.contains(index)) {
         let is_start = Some(call.sender) == command || is_starting(run, call);
-        let pid = call.access.as_ref().map(|access| access.pid);
+        let pid = call.pid();
         // A second instance has its own disk.
         if is_start && pid.is_some() {
             continue;
@@ -114,7 +114,7 @@ pub(super) fn of(run: &RunOutcome) -> Vec<Unit> {
 /// A worker in the process of a service can make calls during a request. Those are of a kind that its background work has too,
 /// and that most such requests lack.
 fn omit_calls_of_workers(units: &mut [Unit], all: &[Exchange]) {
-    let kind = |call: &usize| (all[*call].sender, kind_of_call(&all[*call]));
+    let kind = |call: &usize| (all[*call].sender, all[*call].pid(), kind_of_call(&all[*call]));
     let background = units.iter().filter(|unit| unit.origin == Origin::Background);
     let of_workers: VecSet<_> = background.flat_map(|unit| &unit.calls).map(kind).collect();
     let mut alike = VecMap::<_, Vec<&mut Unit>>::new();
