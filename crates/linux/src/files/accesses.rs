@@ -21,7 +21,7 @@ const LOG_READERS: std::ops::Range<u64> = 123..128;
 const INDEX: &str = "-shm";
 const COMPANIONS: [&str; 3] = [INDEX, "-wal", "-journal"];
 
-/// What the earlier calls of a machine have shown.
+/// The facts that the earlier calls of a machine have shown.
 #[derive(Debug, Default)]
 pub(crate) struct Accesses {
     databases: RefCell<BTreeSet<String>>,

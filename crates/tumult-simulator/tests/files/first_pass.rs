@@ -42,8 +42,8 @@ fn each_write_of_concurrent_flows_races_with_its_copy() {
     let other = "{ name = 'visitor', request = [{ http = 'http://web:8000/register/{n}', method = 'POST' }] }";
     let ran = search(&changed(&text, "workload = [", &format!("workload = [{other}, ")), &BRIEFLY);
     let copies = ["POST /order/", "POST /register/"].map(|work| first_pass(&ran, "races", work));
-    // Both are held at their write and at their commit, and the second also at its read.
-    assert_eq!(copies, [2, 3], "{}", findings(&ran));
+    // Both are held at their write and at their commit, and the second also at its read. Each also arrives with its copy.
+    assert_eq!(copies, [2 + 1, 3 + 1], "{}", findings(&ran));
 }
 
 /// Asserts that a search stops at a finding with these `parts`, before it has completed its first pass.
@@ -78,8 +78,8 @@ fn synced_append_is_torn() {
 fn insertion_races_although_an_update_of_its_table_follows() {
     let text = changed(&races::file("sign_up/{n}", ""), "search = 'races'", "spare = ['db', 'web']");
     let text = changed(&text, "title = 'races'", "title = 'notes'");
-    // The insertion, the update, the last commit and the read.
-    assert_eq!(first_pass(&search(&text, &BRIEFLY), "races", "POST /sign_up/"), 4);
+    // The insertion, the update, the last commit, the read, and the arrival.
+    assert_eq!(first_pass(&search(&text, &BRIEFLY), "races", "POST /sign_up/"), 5);
 }
 
 #[test]
@@ -97,8 +97,8 @@ fn write_races_with_the_one_that_it_makes_fail() {
     let refused = "{ http = 'http://web:8000/redeem/{n}', method = 'POST', headers.Device = 'other', status = 409 }";
     let races = [text.clone(), changed(&text, "'POST' }]", &format!("'POST' }}, {refused}]"))]
         .map(|text| first_pass(&search(&text, &BRIEFLY), "races", "POST /redeem/"));
-    // It is held at its update, its commit and its read.
-    assert_eq!(races, [3, 2 * 3]);
+    // It is held at its update, its commit and its read. Only a copy also arrives with it.
+    assert_eq!(races, [3 + 1, 2 * 3 + 1]);
 }
 
 /// Returns the number of request faults in the first pass of a worker that keeps sending a `statement`.
