@@ -27,6 +27,8 @@ def migrate() -> None:
 
 
 def order(name: str) -> None:
+    if db.execute("SELECT 1 FROM parcels WHERE name = ?", (name,)).fetchall():
+        return
     if "autocommit" not in OPTIONS:
         db.execute("BEGIN")
     number = db.execute("INSERT INTO orders (name) VALUES (?)", (name,)).lastrowid

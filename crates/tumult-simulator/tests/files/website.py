@@ -30,10 +30,11 @@ def save(name: str, text: str) -> None:
     if "volatile" in OPTIONS:
         MEMORY[name] = text
         return
-    with open(f"{name}.draft", "w") as file:
+    draft = f"{name}.{threading.get_native_id()}.draft"
+    with open(draft, "w") as file:
         file.write(text)
-    sync(f"{name}.draft")
-    os.rename(f"{name}.draft", name)
+    sync(draft)
+    os.rename(draft, name)
     sync(".")
 
 

@@ -28,6 +28,8 @@ const ORDERS: [[Side; 2]; 2] = [SIDES, [Side::Rival, Side::Held]];
 #[derive(Clone, Debug)]
 pub(super) struct Reference {
     outcome: Result<Arc<Outcome>, String>,
+    /// Whether one of its sides has not ended.
+    is_stuck: bool,
     /// The signatures of its failure and of its violations.
     failures: VecSet<String>,
 }
@@ -89,6 +91,16 @@ impl Trial<'_> {
     fn anomalies(&self, run: &mut RunOutcome, outcome: &Outcome) -> Result<Vec<Anomaly>, String> {
         for gap in &outcome.gaps {
             run.ledger.miss(Obligation::Comparison, gap, &|| format!("the data after a race was not compared: {gap}"));
+        }
+        // A thread that waits at a file can stop its whole process, so that the rival cannot come first.
+        let begins_at_file = run.listing.exchanges[self.script.start].access.is_some();
+        if begins_at_file && !self.mirrors && self.reference(Order::Serial(ORDERS[1].into()), true).is_stuck {
+            run.ledger.meet(
+                Obligation::Omissions,
+                "races within background work during which a service answers nothing",
+                1,
+            );
+            return Ok(vec![]);
         }
         run.ledger.meet(Obligation::Check, "the serial orders", 1);
         let mut ruling = self.ruling(run, outcome)?;
@@ -275,7 +287,7 @@ impl Trial<'_> {
                 other.search.staging.as_mut().expect("it has not changed").script = Ok(script.clone());
                 Outcome::of(&run_plainly(self.runner, &other), &script).ok_or_else(String::new)
             });
-            Reference { outcome: outcome.map(Arc::new), failures: VecSet::new() }
+            Reference { outcome: outcome.map(Arc::new), is_stuck: false, failures: VecSet::new() }
         };
         self.races.references.get(key_of(&varied(&self.config_of(Order::Serial(SIDES.into()), true))), make).outcome
     }
@@ -296,6 +308,7 @@ impl Trial<'_> {
             let stuck = || Err("one of them does not end even without an overlap".into());
             Reference {
                 outcome: if must_end && is_stuck { stuck() } else { self.outcome_of(&run) },
+                is_stuck,
                 failures: failures(&run),
             }
         };
