@@ -58,7 +58,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def serve(self):
         db, (_, part, *path) = connect(), self.path.split("/")
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        session = self.headers.get("Cookie", "").removeprefix("session=") or secrets.token_hex(8)
+        session = self.headers.get("Cookie", "").partition("session=")[2].split(";")[0] or secrets.token_hex(8)
         if part == "site":
             status, text = site(db, self.command, path, dict(urllib.parse.parse_qsl(body)), session)
         else:
