@@ -9,7 +9,7 @@ fn request_to_a_service_in_the_process_of_its_test_is_raced() {
     let user = User::new("races test");
     let test =
         |name: &str| user.run(&format!("cd visits && cargo tumult test --server redis --search races --strict {name}"));
-    test("atomic").has(0, &["1 passed", "2 passing races"]);
+    test("atomic").has(0, &["1 passed", "3 passing races"]);
     let found = test("racy");
     found.has(1, &["LOST_EFFECT", "`visits` is `1` instead of `2`"]);
     user.run(&format!("cd visits && {}", found.line("REPLAY "))).has(1, &["LOST_EFFECT"]);
