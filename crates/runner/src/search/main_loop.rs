@@ -60,6 +60,8 @@ pub(super) struct RunDigest {
     files: Box<[String]>,
     /// The settings of the run, if they differ from the search's settings with this seed.
     pub(super) config: Option<Box<SimConfig>>,
+    /// Whether those settings were dropped to save memory, so that the run cannot be repeated.
+    pub(super) lacks_config: bool,
 }
 
 impl RunDigest {
@@ -78,6 +80,7 @@ impl RunDigest {
             surprises: outcome.surprises.into(),
             files: Box::default(),
             config: None,
+            lacks_config: false,
             failure: outcome.failure.map(Box::new),
             test_failure: outcome.executables.test.failure.map(Box::new),
         }
@@ -408,6 +411,7 @@ impl Search {
             Check::Sample => SAMPLE,
             Check::All => usize::MAX,
         };
+        let digests = &digests[..digests.iter().take_while(|(_, digest)| !digest.lacks_config).count()];
         // The sample ends with the last run that has continued from a snapshot, if there is one.
         let isolator = &determinism.runner.isolator;
         let continued = || digests.iter().rposition(|(_, digest)| isolator.has_continued(digest.seed));

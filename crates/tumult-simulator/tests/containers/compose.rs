@@ -206,5 +206,5 @@ fn drafted_file_has_the_services_and_is_searched_without_a_check() {
     let project = Project::new("draft", &[("docker-compose.yml", compose)]);
     project.run("tumult learn", 0, &["wrote tumult.toml with the services of docker-compose.yml"]);
     project.run("tumult learn", 1, &["there is nothing to learn from"]);
-    project.run("tumult run tumult.toml --time 20s", 0, &["no new failure mode"]);
+    project.run("tumult run tumult.toml", 0, &["no new failure mode"]);
 }

@@ -150,6 +150,14 @@ fn running_out_of_time_passes_only_after_the_first_pass() {
     assert!(tried > 1 && ran.report.contains("continue with the remaining"), "{}", ran.report);
 }
 
+/// The search keeps the settings of a thousand runs, and its check of determinism must repeat one of those.
+#[test]
+fn long_search_passes() {
+    let text = "title = 'notes'\n[[machines]]\nname = 'web'\ncommand = 'sleep 999'\n";
+    let ran = search(text, &[("TUMULT_SEEDS", "1100")]);
+    assert!(ran.code == 0 && cases(&ran, "tried") > 1000, "{}", ran.report);
+}
+
 #[test]
 fn time_limit_ends_a_run_and_gives_no_pass() {
     let ran = search(&notes("busy"), &[("TUMULT_TIME", "1ms")]);

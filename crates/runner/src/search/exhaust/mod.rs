@@ -130,6 +130,7 @@ impl Search {
         let mut digest = self.digest_of_case(config, outcome);
         let kept = self.check == Check::All || before < KEPT as u64 || digest.failure.is_some();
         digest.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
+        digest.lacks_config = !kept;
         digest
     }
 }
