@@ -60,13 +60,15 @@ impl Case<'_> {
     }
 
     /// Returns whether two exclusive successes have left the data of one. That does no harm if two deletions of one thing both
-    /// succeed, if a read finds a passing state, or if both replies name one thing that the race has stored, such as a token.
+    /// succeed, if a read finds a passing state, if only a failure of the service excludes the second, or if both replies name one
+    /// thing that the race has stored, such as a token.
     pub(super) fn is_harmless_success(&self) -> Result<bool, String> {
         let race = self.race;
         if !self.serial.iter().any(|other| self.is_alike([&race.outcome.state, &other.state], is_stored)) {
             return Ok(false);
         }
-        if race.is_copy && race.has(Side::Replacement) || race.has(Side::Read) {
+        let second_fails = self.serial.iter().all(|other| other.errors() > 0);
+        if race.is_copy && race.has(Side::Replacement) || race.has(Side::Read) || second_fails {
             return Ok(true);
         }
         let (before, other) =

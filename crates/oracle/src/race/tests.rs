@@ -105,6 +105,14 @@ fn two_successes_with_one_token_are_only_listed() {
 }
 
 #[test]
+fn success_instead_of_an_error_fails_only_if_the_data_shows_it() {
+    let once = |count: usize, _| vec![format!("used={}", count.min(1))];
+    let reply: Reply = |earlier, _| (if earlier == 0 { Answer::Success } else { Answer::Error }, String::new());
+    let race = |row: &str| judge(once, reply, (&[row], both("")));
+    assert_eq!([race("used=1"), race("used=2")], [[(Anomaly::BothSucceed, false)], [(Anomaly::BothSucceed, true)]]);
+}
+
+#[test]
 fn extra_row_fails_unless_it_is_of_a_new_kind() {
     let rows = |count: usize, _| {
         ["event=paid token=ab", "event=paid token=cd", "event=paid token=ef"][..2 + count.min(1)]
