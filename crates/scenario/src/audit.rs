@@ -150,6 +150,8 @@ pub struct Observations {
     pub findings: Vec<(Failure, Option<Defect>)>,
     /// The data that the main failure is about, or else the warning.
     pub item: Option<Item>,
+    /// The defect that is listed for review, if a built-in check has found one.
+    pub listed: Option<Defect>,
 }
 
 /// A row, a key, a call or a reply that differs from its reference. A story follows the operation that it belongs to.

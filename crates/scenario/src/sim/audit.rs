@@ -233,6 +233,7 @@ impl Sim {
             samples,
             findings: vec![],
             item: None,
+            listed: None,
         }
     }
 

@@ -91,12 +91,13 @@ impl<'a> Examiner<'a> {
 
     fn trial_of(&self, number: u64, case: &Case, mut run: RunOutcome) -> Trial {
         let (audit, mut ledger) = (case.config.search.audit, Ledger::default());
-        let mut defects = run.listing.observations.findings.iter().flat_map(|(_, defect)| defect);
+        let observed = &run.listing.observations;
         // A new release may go on with its migration in the background.
-        let is_deployed = !run.listing.operations.starts.is_empty();
+        let may_pass = |defect: &Defect| !run.listing.operations.starts.is_empty() || may_pass_with_time(defect);
+        let lasting_warnings = observed.listed.iter().filter(|defect| !may_pass(defect)).count();
         let is_suspicion = audit == Some(Audit::Brief)
-            && (defects.any(|defect| is_deployed || may_pass_with_time(defect))
-                || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).next().is_some());
+            && (observed.findings.iter().flat_map(|(_, defect)| defect).any(may_pass)
+                || run.failure.is_none() && run.ledger.misses(Obligation::Outcome).count() > lasting_warnings);
         let findings = self.findings_of(case, &mut run, &mut ledger);
         for finding in findings.iter().filter(|_| audit == Some(Audit::Patient)) {
             self.confirmed().add(finding.clone());

@@ -145,6 +145,7 @@ pub(super) fn record(runner: &Runner<'_>, run: &mut RunOutcome, mut anomalies: V
     for Anomaly { defect, what, review, at, process, item, .. } in anomalies {
         if let Some(subject) = review {
             run.listing.observations.item = item.filter(|_| run.failure.is_none());
+            run.listing.observations.listed = Some(defect);
             run.ledger.miss(Obligation::Outcome, &subject, &|| what.clone());
             break;
         }

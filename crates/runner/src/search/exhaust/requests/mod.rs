@@ -173,16 +173,16 @@ impl Search {
                 requests.all.iter().filter(|request| survey.focus.includes(request.index) && is_chosen(request));
             Places::of(at_requests(requests, chosen, survey.oracle)).cases(survey, Part::Requests)
         };
-        for single in singles {
-            let requests = Requests::of(single.run);
-            cases.extend(cases_at(single, &requests, &|request| !covered.contains(&request.shape.in_any_order())));
+        let singles: Vec<_> = singles.iter().map(|single| (single, Requests::of(single.run))).collect();
+        for (single, requests) in &singles {
+            cases.extend(cases_at(single, requests, &|request| !covered.contains(&request.shape.in_any_order())));
             covered.extend(requests.all.iter().map(|request| request.shape.in_any_order()));
         }
         let requests = Requests::of(survey.run);
         cases.extend(self.first_places(&requests, survey.oracle, &covered).0.cases(survey, Part::Requests));
         let repeated = cases_at(survey, &requests, &|request| covered.contains(&request.shape.in_any_order()));
         cases.extend(repeated.into_iter().map(Case::without_aim));
-        let mut operations = Places::of(operations::places(&requests, survey)).cases(survey, Part::Operations);
+        let mut operations = operations::cases((survey, &requests), &singles);
         operations.extend(operations::busy_shutdowns(&requests, survey));
         [cases, operations]
     }

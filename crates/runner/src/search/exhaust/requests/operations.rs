@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::Places;
 use super::distinct::{Moment, Request, Requests};
 use super::disturbances::{DOWNTIME, Disturbance, Place, SHORT, planned};
 use super::shape::{ends_session, may_write, only_prepares};
@@ -18,14 +19,16 @@ const JOB_BEGUN: Duration = Duration::from_millis(100);
 /// The time for which a connection is busy before a shutdown.
 const BUSY_FOR: Duration = Duration::from_millis(600);
 
-/// Returns the places of the faults that wait for a request.
-pub(super) fn places(requests: &Requests<'_>, survey: &Survey<'_>) -> Vec<Place> {
-    let is_chosen = |request: &&Request<'_>| {
-        let is_work = !only_prepares(request.exchange) && !ends_session(request.exchange);
-        request.is_first && request.is_answered && is_work && survey.focus.includes(request.index)
-    };
-    let finder = Finder { requests, survey, chosen: requests.all.iter().filter(is_chosen).collect() };
-    [finder.failovers(), finder.shutdowns(), finder.clocks_and_surges()].into_iter().flatten().collect()
+/// Returns the cases whose faults wait for a request. A shutdown goes to the first of the `singles` that has its work, because
+/// each further flow would add failed steps, and so references.
+pub(super) fn cases(whole: (&Survey<'_>, &Requests<'_>), singles: &[(&Survey<'_>, Requests<'_>)]) -> Vec<Case> {
+    let (mut known, whole) = (Shutdowns::default(), Finder::new(whole.0, whole.1));
+    let mut cases = whole.cases(whole.failovers());
+    for single in singles.iter().map(|(survey, requests)| Finder::new(survey, requests)) {
+        cases.extend(single.cases(single.shutdowns(&mut known)));
+    }
+    cases.extend(whole.cases(whole.shutdowns(&mut known).into_iter().chain(whole.clocks_and_surges())));
+    cases
 }
 
 /// Returns a shutdown of each HTTP server that an unmodified program runs, while one of its connections is busy.
@@ -57,6 +60,17 @@ struct Finder<'a> {
     chosen: Vec<&'a Request<'a>>,
 }
 
+/// The shutdowns that have a place.
+#[derive(Default)]
+struct Shutdowns {
+    kinds: VecSet<Kind>,
+    /// The machines whose children get the signal too in one of them.
+    parents: VecSet<u32>,
+}
+
+/// The machine, the words and the work of a shutdown, whether its request may write, and its data.
+type Kind = (u32, &'static str, String, bool, Option<VecSet<String>>);
+
 /// A place for a shutdown.
 struct Occasion {
     machine: u32,
@@ -67,7 +81,19 @@ struct Occasion {
     data: Option<VecSet<String>>,
 }
 
-impl Finder<'_> {
+impl<'a> Finder<'a> {
+    fn new(survey: &'a Survey<'a>, requests: &'a Requests<'a>) -> Self {
+        let is_chosen = |request: &&Request<'_>| {
+            let is_work = !only_prepares(request.exchange) && !ends_session(request.exchange);
+            request.is_first && request.is_answered && is_work && survey.focus.includes(request.index)
+        };
+        Self { requests, survey, chosen: requests.all.iter().filter(is_chosen).collect() }
+    }
+
+    fn cases(&self, places: impl IntoIterator<Item = Place>) -> Vec<Case> {
+        Places::of(places).cases(self.survey, Part::Operations)
+    }
+
     fn disturbance(
         &self,
         words: &'static str,
@@ -123,15 +149,15 @@ impl Finder<'_> {
     }
 
     /// Shuts each machine down in each kind of its work. One with children also gets its first shutdown for all of them.
-    fn shutdowns(&self) -> Vec<Place> {
-        let (mut places, mut known, mut parents) = (vec![], VecSet::new(), VecSet::new());
+    fn shutdowns(&self, Shutdowns { kinds, parents }: &mut Shutdowns) -> Vec<Place> {
+        let mut places = vec![];
         for request in &self.chosen {
             let work = self.survey.work_of(request.exchange.sender, Some(request.exchange.sent));
             for Occasion { machine, words, condition, data } in
                 [self.of_sender(request), self.of_receiver(request)].into_iter().flatten()
             {
                 let kind = (machine, words[0], work.clone(), may_write(request.exchange), data.clone());
-                if !self.survey.can_stop(machine) || !known.insert(kind) {
+                if !self.survey.can_stop(machine) || !kinds.insert(kind) {
                     continue;
                 }
                 let (name, facts) =
