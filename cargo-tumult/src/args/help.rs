@@ -4,7 +4,7 @@ use clap::{Arg, Command};
 
 /// The last line of the list of commands.
 pub(super) const FIRST_STEP: &str =
-    "To begin, describe your service in a test or a file, and use `learn` and `run`. See docs/auto.md.";
+    "To begin, describe your service in a test or a file, and use `run --search auto`. See docs/auto.md.";
 
 /// The options that `-h` shows. The other commands have only a few.
 const COMMON: [(&str, &[&str]); 11] = [
