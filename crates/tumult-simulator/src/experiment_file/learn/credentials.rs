@@ -59,12 +59,10 @@ impl Credentials {
     pub(super) fn hide(&self, slot: &Slot) -> Option<String> {
         const DISTINCTIVE_LEN: usize = 8;
         let whole = (slot.text.len() >= DISTINCTIVE_LEN).then(|| slot.text.clone());
-        let mut known = whole
-            .into_iter()
-            .chain(secrets_in(slot))
-            .chain(self.passed.iter().filter(|secret| slot.text.contains(*secret)).cloned())
-            .filter_map(|secret| self.names.get_key_value(&secret));
-        known.next().map(|(secret, name)| slot.text.replace(secret, &format!("{{{PREFIX}{name}}}")))
+        let mut secrets: Vec<String> = whole.into_iter().chain(secrets_in(slot)).chain(self.passed.clone()).collect();
+        secrets.retain(|secret| slot.text.contains(secret) && self.names.contains_key(secret));
+        secrets.sort_by_key(|secret| Reverse(secret.len()));
+        (!secrets.is_empty()).then(|| self.without(&slot.text, &secrets))
     }
 
     /// Replaces the passed secrets that a step has outside its values, as within an upload.
@@ -75,9 +73,14 @@ impl Credentials {
     }
 
     pub(super) fn without_passed(&self, text: &str) -> String {
-        self.passed
-            .iter()
-            .fold(text.into(), |text, secret| text.replace(secret, &format!("{{{PREFIX}{}}}", self.names[secret])))
+        self.without(text, &self.passed)
+    }
+
+    /// Replaces these secrets, of which the longest come first.
+    fn without(&self, text: &str, secrets: &[String]) -> String {
+        let Some((secret, shorter)) = secrets.split_first() else { return text.into() };
+        let parts: Vec<String> = text.split(secret).map(|part| self.without(part, shorter)).collect();
+        parts.join(&format!("{{{PREFIX}{}}}", self.names[secret]))
     }
 
     /// Returns the name and the value of each variable.
@@ -99,4 +102,17 @@ fn secrets_in(slot: &Slot) -> Vec<String> {
     all.retain(|secret| slot.text.contains(secret));
     all.sort_by_key(|secret| Reverse(secret.len()));
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_secret_of_a_text_is_replaced() {
+        let call = Call { body: Some("password=kq7vw2zx api_key=mp4hd9rt".into()), ..Call::default() };
+        let credentials = Credentials::of(std::slice::from_ref(&call), &BTreeMap::new(), &[]);
+        let step = call.rewrite(&mut |slot| credentials.hide(&slot));
+        assert_eq!(step.send, "password={env.TEST_TEXT} api_key={env.TEST_TEXT_2}");
+    }
 }

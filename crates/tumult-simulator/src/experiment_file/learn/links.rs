@@ -59,8 +59,8 @@ impl Recording {
     pub(super) fn new(mut calls: Vec<Call>) -> Self {
         for index in (1..calls.len()).rev() {
             let [call, next] = calls.get_disjoint_mut([index - 1, index]).expect("the indexes differ");
-            // After 307 and 308, the next call repeats the request.
-            if call.leads_to(next) && call.status < 307 {
+            // After 307 and 308, the next call repeats the request. Otherwise a client may keep the method, but not the body.
+            if call.leads_to(next) && call.status < 307 && next.body.as_deref() == Some("") {
                 call.reply.clone_from(&next.reply);
                 call.reply_headers.extend(next.reply_headers.iter().cloned());
                 next.method = "GET".into();
@@ -311,4 +311,24 @@ fn occurrences<'a>(text: &'a str, value: &'a str) -> impl Iterator<Item = Range<
     let joins = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
     let all = text.match_indices(value).map(|(at, _)| at..at + value.len());
     all.filter(move |at| !text[..at.start].ends_with(joins) && !text[at.end..].starts_with(joins))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn write_after_a_redirect_counts_only_if_it_has_a_body() {
+        let post = |body: &str| Call {
+            origin: "http://web".into(),
+            method: "POST".into(),
+            target: "/tags".into(),
+            body: Some(body.into()),
+            status: 303,
+            reply_headers: vec![("Location".into(), "/tags".into())],
+            ..Call::default()
+        };
+        let writes = |body| Recording::new(vec![post("first"), post(body)]).writing_routes().remove(0).1;
+        assert_eq!([writes(""), writes("second")], [vec![0], vec![0, 1]]);
+    }
 }
