@@ -16,6 +16,11 @@ pub(super) struct Placeholders<'a> {
     pub(super) captures: &'a [Capture],
 }
 
+/// Returns the words that a text has in braces, without their formats.
+pub(super) fn names_in(text: &str) -> impl Iterator<Item = &str> {
+    text.split('{').skip(1).filter_map(|rest| rest.split_once('}')?.0.split(':').next())
+}
+
 impl Placeholders<'_> {
     pub(super) const MACHINE: &'static str = "{machine}";
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use tumult_journal::input::{self, Limit};
 
 use super::definition::{Definition, Request};
-use super::placeholders::{Capture, Placeholders};
+use super::placeholders::{self, Capture, Placeholders};
 use super::problem::Problem;
 use super::quoting::Place;
 use super::request::Failed;
@@ -73,6 +73,5 @@ pub(super) fn fill(request: &mut Request, values: &[Capture]) -> Result<(), Fail
 }
 
 fn names_in(text: &str) -> impl Iterator<Item = &str> {
-    let words = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
-    words.filter_map(|word| word.strip_prefix(PREFIX)?.split(':').next())
+    placeholders::names_in(text).filter_map(|name| name.strip_prefix(PREFIX))
 }

@@ -60,7 +60,7 @@ impl Traffic<'_> {
                 chosen.iter().rposition(|pair| pair.ours.is_some_and(|act| act.at < *at)).map_or(0, |n| n + 1);
             faults.push((position, of_fault(*at, text.clone(), vec![])));
         }
-        if let Some((at, text)) = self.unseen_hold() {
+        if let Some((at, text)) = self.local_hold() {
             let position = chosen.iter().rposition(|pair| pair.ours.is_some_and(|act| act.at <= at));
             faults.push((position.map_or(0, |n| n + 1), of_fault(at, text, vec![])));
         }
@@ -72,7 +72,7 @@ impl Traffic<'_> {
     }
 
     /// Returns the time and the description of the hold of a race, if that is at no call to a server.
-    fn unseen_hold(&self) -> Option<(Time, String)> {
+    fn local_hold(&self) -> Option<(Time, String)> {
         let (listing, record) = (&self.run.listing, &self.run.listing.races);
         let (script, held_for) = (record.script.as_ref()?, record.course.as_ref()?.held_for);
         let Exchange { sent, access, .. } = &listing.exchanges[script.hold().0];
@@ -106,7 +106,7 @@ impl Traffic<'_> {
         };
         let mut failing = pair.ours.map(|own| occurrence(own, pair.theirs));
         let mut good = pair.theirs.map(|own| occurrence(own, pair.ours));
-        let hold = self.run.listing.races.script.as_ref().filter(|_| is_disturbed && self.unseen_hold().is_none()).map(
+        let hold = self.run.listing.races.script.as_ref().filter(|_| is_disturbed && self.local_hold().is_none()).map(
             |script| match script.hold().1 {
                 Hold::Request => "sent before B began",
                 Hold::Commit => "its commit waits for B",

@@ -6,7 +6,7 @@ use url::{Url, form_urlencoded};
 
 use super::route::address_of;
 use crate::experiment_file::definition::Request;
-use crate::experiment_file::placeholders::{Capture, Placeholders};
+use crate::experiment_file::placeholders::{Capture, Placeholders, names_in};
 use crate::experiment_file::quoting::Place;
 use crate::experiment_file::request::Failed;
 
@@ -18,8 +18,7 @@ type Mistake = (&'static str, Failed);
 
 /// Returns the placeholders of cookies in a text, such as `cookie.csrftoken`.
 pub(in crate::experiment_file) fn cookie_names(text: &str) -> impl Iterator<Item = &str> {
-    let words = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
-    words.filter(|word| word.starts_with(COOKIE)).filter_map(|word| word.split(':').next())
+    names_in(text).filter(|name| name.starts_with(COOKIE))
 }
 
 /// Checks a request without sending it, and returns its host.

@@ -9,7 +9,7 @@ use super::call::{Call, Part, Slot};
 use super::credentials::Credentials;
 use super::flow::{Flow, Step};
 use super::links::{Origin, Place, Recording, has_last_word, is_number, label, names_new, stem};
-use super::patterns;
+use super::{free_name, patterns};
 
 /// Maximum number of the earlier writes to the same thing that a chain repeats.
 const HISTORY_MAX: usize = 4;
@@ -28,7 +28,7 @@ pub(super) struct Chain {
     /// Whether it also has the earlier writes to the same things, as an order must be filled before it is paid.
     pub(super) has_history: bool,
     /// Whether it sends the recorded `Host`, and takes a redirect of the write as its result.
-    pub(super) is_literal: bool,
+    pub(super) keeps_host: bool,
     /// Whether its setup begins with the first reads of the test.
     pub(super) has_preamble: bool,
     pub(super) read: Option<Read>,
@@ -74,6 +74,44 @@ struct Member<'a> {
 /// The members by their positions in the recording.
 type Members<'a> = BTreeMap<usize, Member<'a>>;
 
+/// The placeholders that a flow has instead of recorded values.
+struct Replacements<'a> {
+    credentials: &'a Credentials,
+    /// The form of each varied text.
+    templates: BTreeMap<&'a str, String>,
+    captures: Vec<(String, Place)>,
+}
+
+impl Replacements<'_> {
+    /// Returns the values that are taken from the reply to a call, with their names.
+    fn captures_of(&self, call: usize) -> impl Iterator<Item = (&String, &Place)> {
+        self.captures.iter().filter(move |(_, place)| place.call == call).map(|(name, place)| (name, place))
+    }
+
+    /// Returns the step for the call with this `index`.
+    fn step(&self, index: usize, Member { call, values, .. }: &Member<'_>) -> Step {
+        let (mut origins, mut varied) = (values.iter().map(|(_, origin)| origin), vec![]);
+        let step = call.rewrite(&mut |slot| match origins.next()? {
+            Origin::Reply(place) => {
+                self.captures.iter().find(|(_, own)| own == place).map(|(name, _)| format!("{{{name}}}"))
+            }
+            Origin::Cookie(name) => Some(format!("{{cookie.{name}}}")),
+            origin => self.credentials.hide(&slot).or_else(|| {
+                let template =
+                    self.templates.get(&*slot.text).filter(|_| *origin != Origin::Own || may_vary(call, &slot))?;
+                varied.extend((slot.part == Part::Body && *origin == Origin::Own).then(|| template.clone()));
+                Some(template.clone())
+            }),
+        });
+        let template = |text: &str| self.templates.get(text).map_or_else(|| text.into(), String::clone);
+        let expect = match &self.captures_of(index).collect::<Vec<_>>()[..] {
+            [] => patterns::of_success(&call.reply).filter(|_| call.writes()),
+            own => Some(patterns::capturing(&call.reply, own, &template)),
+        };
+        Step { expect, varied, ..step }
+    }
+}
+
 impl Chain {
     /// Returns the flow. Its `tag` keeps its values apart from those of other flows.
     pub(super) fn flow(&self, recording: &Recording, credentials: &Credentials, tag: usize) -> Flow {
@@ -84,39 +122,20 @@ impl Chain {
             members.insert(self.write + 1, Member { call, values, is_setup: false });
         }
         let (templates, captures) = (self.templates(&members, tag), name_captures(&members));
-        let mut flow = Flow::default();
-        for (&index, Member { call, values, is_setup }) in &members {
-            let (mut origins, mut varied) = (values.iter().map(|(_, origin)| origin), vec![]);
-            let mut step = call.rewrite(&mut |slot| match origins.next()? {
-                Origin::Reply(place) => {
-                    captures.iter().find(|(_, own)| own == place).map(|(name, _)| format!("{{{name}}}"))
-                }
-                Origin::Cookie(name) => Some(format!("{{cookie.{name}}}")),
-                origin => credentials.hide(&slot).or_else(|| {
-                    let template =
-                        templates.get(&*slot.text).filter(|_| *origin != Origin::Own || may_vary(call, &slot))?;
-                    varied.extend((slot.part == Part::Body && *origin == Origin::Own).then(|| template.clone()));
-                    Some(template.clone())
-                }),
-            });
-            let own: Vec<_> =
-                captures.iter().filter(|(_, place)| place.call == index).map(|(name, place)| (name, place)).collect();
-            let template = |text: &str| templates.get(text).map_or_else(|| text.into(), String::clone);
-            step.expect = match &own[..] {
-                [] => patterns::of_success(&call.reply).filter(|_| call.writes()),
-                _ => Some(patterns::capturing(&call.reply, &own, &template)),
-            };
-            let logs_in = members
-                .keys()
-                .any(|other| *other <= self.write && recording.cookie_sources(*other).any(|source| source == index));
-            step.is_shared = *is_setup && (self.user == User::Common || !call.writes()) && own.is_empty() && !logs_in;
-            if self.is_literal {
+        let (replacements, mut flow) = (Replacements { credentials, templates, captures }, Flow::default());
+        let needed = members.keys().filter(|index| **index <= self.write);
+        let logins: BTreeSet<usize> = needed.flat_map(|index| recording.cookie_sources(*index)).collect();
+        for (&index, member @ Member { call, is_setup, .. }) in &members {
+            let mut step = replacements.step(index, member);
+            let captures = replacements.captures_of(index).next().is_some();
+            step.is_shared =
+                *is_setup && (self.user == User::Common || !call.writes()) && !captures && !logins.contains(&index);
+            if self.keeps_host {
                 step.headers.extend(call.header("host").map(|host| ("Host".into(), host.into())));
-                step.status =
-                    Some(call.status).filter(|status| *status >= 300 && index == self.write && own.is_empty());
+                step.status = Some(call.status).filter(|status| *status >= 300 && index == self.write && !captures);
             }
             credentials.hide_in(&mut step);
-            if *is_setup { &mut flow.setup } else { &mut flow.steps }.push(Step { varied, ..step });
+            if *is_setup { &mut flow.setup } else { &mut flow.steps }.push(step);
         }
         if let (Some(Read { status, shown, .. }), [.., write, last]) = (&self.read, &mut flow.steps[..]) {
             (last.status, last.expect) = (*status, shown.map(|shown| patterns::literal(&write.varied[shown])));
@@ -275,8 +294,7 @@ fn name_captures(members: &Members<'_>) -> Vec<(String, Place)> {
         let is_usable = |word: &String| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_lowercase());
         let word =
             words.into_iter().find(|word| is_usable(word) && word != "machine").unwrap_or_else(|| "value".into());
-        let mut names = std::iter::once(word.clone()).chain((2..).map(|number| format!("{word}{number}")));
-        let name = names.find(|name| all.iter().all(|(known, _)| known != name)).expect("the names do not end");
+        let name = free_name(&word, "", |name| all.iter().all(|(known, _)| known != name));
         all.push((name, place.clone()));
     }
     all

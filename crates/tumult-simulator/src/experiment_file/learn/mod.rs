@@ -34,7 +34,7 @@ use chain::Chain;
 use credentials::Credentials;
 use flow::Flow;
 use runs::Traffic;
-use trial::Material;
+use trial::Sources;
 
 /// The name of the client that tries the flows.
 const LEARNER: &str = "tumult-learner";
@@ -102,7 +102,7 @@ pub(crate) fn run(path: &Path, settings: &[String], command: &[String]) -> Resul
     if let Some(failure) = &traffic.failure {
         say(&format!("the test has failed, so routes may be missing: {failure}"));
     }
-    add_flows(path, &Arc::new(Material { definition, recording: traffic.recording, credentials }), routes, &whole)?;
+    add_flows(path, &Arc::new(Sources { definition, recording: traffic.recording, credentials }), routes, &whole)?;
     say(&format!("next: {next}{}", if whole.has_checks() { " --search auto" } else { "" }));
     Ok(())
 }
@@ -132,13 +132,13 @@ fn system_with_test(path: &Path, variables: &[String], command: &[String]) -> Re
 }
 
 /// Learns the routes that the file with this `whole` definition lacks, and adds their flows to it.
-fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &Definition) -> Result<(), String> {
-    let (total, requests) = (routes.len(), counted(material.recording.calls.len(), "request"));
+fn add_flows(path: &Path, sources: &Arc<Sources>, routes: Vec<Route>, whole: &Definition) -> Result<(), String> {
+    let (total, requests) = (routes.len(), counted(sources.recording.calls.len(), "request"));
     say(&format!("trying flows for {} among {requests}", counted(total, "writing route")));
     // The known routes are tried too, since a new flow must not damage theirs.
     let is_new = |name: &String| whole.clients().all(|(_, client)| client.name != *name);
-    let mut routes = best_chains(material, path, routes)?;
-    let mut flows = keep_compatible(material, path, &mut routes, whole.workload.len() + 1)?;
+    let mut routes = best_chains(sources, path, routes)?;
+    let mut flows = keep_compatible(sources, path, &mut routes, whole.workload.len() + 1)?;
     flows.retain(|flow| is_new(&flow.name));
     routes.retain(|route| is_new(&route.client));
     for route in &routes {
@@ -150,7 +150,7 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
     }
     if !flows.is_empty() {
         let text = file::with_flows(path, &flows)?;
-        store_secrets(path, &material.credentials, &text)?;
+        store_secrets(path, &sources.credentials, &text)?;
         file::replace(path, &text)?;
     }
     let (flows, total) = (counted(flows.len(), "flow"), counted(total, "writing route"));
@@ -159,16 +159,16 @@ fn add_flows(path: &Path, material: &Arc<Material>, routes: Vec<Route>, whole: &
 }
 
 /// Tries the routes. If most of them fail, it tries them again after the first reads of the test.
-fn best_chains(material: &Arc<Material>, path: &Path, routes: Vec<Route>) -> Result<Vec<Route>, String> {
+fn best_chains(sources: &Arc<Sources>, path: &Path, routes: Vec<Route>) -> Result<Vec<Route>, String> {
     let count = |routes: &[Route]| routes.iter().filter(|route| route.is_learned()).count();
-    let plain = runs::find_chains(material, path, routes.clone())?;
+    let plain = runs::find_chains(sources, path, routes.clone())?;
     if 2 * count(&plain) >= routes.iter().filter(|route| route.is_open()).count()
-        || material.recording.preamble().next().is_none()
+        || sources.recording.preamble().next().is_none()
     {
         return Ok(plain);
     }
     let routes = routes.into_iter().map(|route| Route { has_preamble: true, ..route }).collect();
-    let prepared = runs::find_chains(material, path, routes)?;
+    let prepared = runs::find_chains(sources, path, routes)?;
     Ok(if count(&prepared) > count(&plain) { prepared } else { plain })
 }
 
@@ -194,8 +194,7 @@ fn routes_of(traffic @ Traffic { recording, .. }: &Traffic, credentials: &Creden
         let name = credentials.without_passed(&name);
         let words = fixed_words(&name).collect::<Vec<_>>().join("-").to_ascii_lowercase();
         let words: String = words.chars().take(NAME_LEN_MAX).collect();
-        let mut choices = std::iter::once(words.clone()).chain((2..).map(|number| format!("{words}-{number}")));
-        let client = choices.find(|choice| names.insert(choice.clone())).expect("the choices do not end");
+        let client = free_name(&words, "-", |name| names.insert(name.clone()));
         let status = recording.calls[writes[0]].status;
         writes.retain(|write| recording.calls[*write].has_succeeded());
         let has_success = !writes.is_empty();
@@ -243,14 +242,14 @@ fn why_no_writes(Traffic { recording, is_encrypted, failure }: &Traffic) -> Stri
 
 /// Drops flows until the others pass together, and returns those.
 fn keep_compatible(
-    material: &Arc<Material>,
+    sources: &Arc<Sources>,
     path: &Path,
     routes: &mut [Route],
     first_tag: usize,
 ) -> Result<Vec<Flow>, String> {
     loop {
-        let flows = runs::flows_of(material, routes, first_tag);
-        let failures = if flows.is_empty() { vec![] } else { runs::run_together(material, path, &flows)? };
+        let flows = runs::flows_of(sources, routes, first_tag);
+        let failures = if flows.is_empty() { vec![] } else { runs::run_together(sources, path, &flows)? };
         let failed: Vec<(&Flow, String)> =
             flows.iter().zip(failures).filter_map(|(flow, why)| Some((flow, why?))).collect();
         if failed.is_empty() {
@@ -269,6 +268,12 @@ fn describe(Route { name, result, .. }: &Route) -> String {
         Ok(_) => format!("  learned   {name}, but no read shows its effect"),
         Err(why) => format!("  left out  {name}: {}", shortened(&visible(why).replace('\n', " "), REASON_LEN_MAX)),
     }
+}
+
+/// Returns a word, or else that word with the first number that makes it free.
+fn free_name(word: &str, separator: &str, is_free: impl FnMut(&String) -> bool) -> String {
+    let numbered = (2..u32::MAX).map(|number| format!("{word}{separator}{number}"));
+    std::iter::once(word.into()).chain(numbered).find(is_free).expect("there are fewer names than numbers")
 }
 
 fn say(line: &str) {

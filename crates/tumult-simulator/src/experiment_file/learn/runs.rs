@@ -16,7 +16,7 @@ use super::call::Call;
 use super::chain::Chain;
 use super::flow::Flow;
 use super::links::Recording;
-use super::trial::{Material, Trial, Visitor};
+use super::trial::{ReadyClient, Sources, Trial};
 use super::{LEARNER, Route};
 use crate::experiment_file::definition::Definition;
 use crate::experiment_file::{surprises, system, test};
@@ -83,12 +83,12 @@ pub(super) fn record(definition: &'static Definition, file: &Path) -> Traffic {
 
 /// Runs a client that changes a `state`. Returns the failure of the run, if it has one.
 fn with_client<T: Send + 'static>(
-    material: &Arc<Material>,
+    sources: &Arc<Sources>,
     (file, seed): (&Path, u64),
     state: &Arc<Mutex<T>>,
-    client: fn(&Material, &Mutex<T>),
+    client: fn(&Sources, &Mutex<T>),
 ) -> Option<String> {
-    let (definition, shared, state) = (material.definition, Arc::clone(material), Arc::clone(state));
+    let (definition, shared, state) = (sources.definition, Arc::clone(sources), Arc::clone(state));
     let sim = simulate(definition, file, seed, |sim| {
         let learner = sim.client(LEARNER, process::program(move || client(&shared, &state)).shares_statics());
         sim.start_after(learner, sim.processes().into_iter().filter(|other| *other != learner).collect::<Vec<_>>());
@@ -107,10 +107,10 @@ fn with<T, R>(state: &Mutex<T>, action: impl FnOnce(&mut T) -> R) -> R {
 type Search = (Vec<Route>, Option<usize>);
 
 /// Gives each route a chain, or a reason. If one damages the system, the search goes on with a new one.
-pub(super) fn find_chains(material: &Arc<Material>, file: &Path, routes: Vec<Route>) -> Result<Vec<Route>, String> {
+pub(super) fn find_chains(sources: &Arc<Sources>, file: &Path, routes: Vec<Route>) -> Result<Vec<Route>, String> {
     let state: Arc<Mutex<Search>> = Arc::new(Mutex::new((routes, None)));
     while with(&state, |(routes, _)| routes.iter().any(Route::is_open)) {
-        let failure = with_client(material, (file, 1), &state, try_routes);
+        let failure = with_client(sources, (file, 1), &state, try_routes);
         match (failure, with(&state, |(_, current)| current.take())) {
             (Some(failure), None) => return Err(failure),
             (Some(failure), Some(index)) => with(&state, |(routes, _)| {
@@ -122,14 +122,14 @@ pub(super) fn find_chains(material: &Arc<Material>, file: &Path, routes: Vec<Rou
     Ok(with(&state, |(routes, _)| std::mem::take(routes)))
 }
 
-fn try_routes(material: &Material, state: &Mutex<Search>) {
-    let (mut trial, routes) = (Trial::new(material), with(state, |(routes, _)| routes.clone()));
+fn try_routes(sources: &Sources, state: &Mutex<Search>) {
+    let (mut trial, routes) = (Trial::new(sources), with(state, |(routes, _)| routes.clone()));
     // The first flow with a read shows whether another one removes its data or its user.
-    let as_witness = |trial: &mut Trial<'_>, route: &Route| match &route.result {
+    let as_canary = |trial: &mut Trial<'_>, route: &Route| match &route.result {
         Some(Ok(chain @ Chain { read: Some(_), .. })) => Some((route.name.clone(), trial.repeat(chain).ok()?)),
         _ => None,
     };
-    let mut witness = routes.iter().filter(|route| !route.is_suspect).find_map(|route| as_witness(&mut trial, route));
+    let mut canary = routes.iter().filter(|route| !route.is_suspect).find_map(|route| as_canary(&mut trial, route));
     for (index, mut route) in routes.into_iter().enumerate().filter(|(_, route)| route.is_open()) {
         with(state, |(_, current)| *current = Some(index));
         let is_repetition = route.is_suspect;
@@ -138,11 +138,11 @@ fn try_routes(material: &Material, state: &Mutex<Search>) {
             _ => trial.learn(&route.writes, route.has_preamble),
         };
         let check =
-            |(name, visitor): &mut (String, Visitor)| Some(format!("it breaks `{name}`: {}", visitor.check().err()?));
-        let damage = witness.as_mut().and_then(check);
+            |(name, ready): &mut (String, ReadyClient)| Some(format!("it breaks `{name}`: {}", ready.check().err()?));
+        let damage = canary.as_mut().and_then(check);
         route.result = Some(damage.clone().filter(|_| is_repetition).map_or(result, Err));
-        witness = witness.or_else(|| as_witness(&mut trial, &route));
-        route.is_suspect = !is_repetition && route.is_learned() && (damage.is_some() || witness.is_none());
+        canary = canary.or_else(|| as_canary(&mut trial, &route));
+        route.is_suspect = !is_repetition && route.is_learned() && (damage.is_some() || canary.is_none());
         with(state, |(routes, current)| (routes[index], *current) = (route, None));
         if damage.is_some() {
             return;
@@ -151,18 +151,14 @@ fn try_routes(material: &Material, state: &Mutex<Search>) {
 }
 
 /// Runs some flows at the same time, with another seed. Returns the failure of each, if it has one.
-pub(super) fn run_together(
-    material: &Arc<Material>,
-    file: &Path,
-    flows: &[Flow],
-) -> Result<Vec<Option<String>>, String> {
+pub(super) fn run_together(sources: &Arc<Sources>, file: &Path, flows: &[Flow]) -> Result<Vec<Option<String>>, String> {
     let state = Arc::new(Mutex::new((flows.to_vec(), vec![])));
-    let failure = with_client(material, (file, 2), &state, |material, state| {
-        let (mut trial, flows) = (Trial::new(material), with(state, |(flows, _)| flows.clone()));
-        let visitors: Vec<_> = flows.iter().map(|flow| trial.set_up(flow)).collect();
+    let failure = with_client(sources, (file, 2), &state, |sources, state| {
+        let (mut trial, flows) = (Trial::new(sources), with(state, |(flows, _)| flows.clone()));
+        let ready_clients: Vec<_> = flows.iter().map(|flow| trial.set_up(flow)).collect();
         let every = flows[0].every;
-        let start = |visitor: Result<Visitor, String>| thread::spawn(move || visitor?.repeat(every));
-        let threads: Vec<_> = visitors.into_iter().map(start).collect();
+        let start = |ready: Result<ReadyClient, String>| thread::spawn(move || ready?.repeat(every));
+        let threads: Vec<_> = ready_clients.into_iter().map(start).collect();
         let results = threads.into_iter().map(|thread| thread.join().expect("a panic fails the run").err()).collect();
         with(state, |(_, failures)| *failures = results);
     });
@@ -170,15 +166,15 @@ pub(super) fn run_together(
 }
 
 /// Returns the flows of the routes that have a chain. A shared step goes to the first that needs it.
-pub(super) fn flows_of(material: &Material, routes: &[Route], first_tag: usize) -> Vec<Flow> {
+pub(super) fn flows_of(sources: &Sources, routes: &[Route], first_tag: usize) -> Vec<Flow> {
     let (mut sent, mut flows) = (BTreeSet::new(), vec![]);
     // Each run of a search repeats all passes, so together they come about once per second.
     let count = routes.iter().filter(|route| route.is_learned()).count() as u64;
-    let every = Duration::from_secs(count.min(material.definition.phases.baseline().as_secs()).max(1));
+    let every = Duration::from_secs(count.min(sources.definition.phases.baseline().as_secs()).max(1));
     for route in routes {
         if let Some(Ok(chain)) = &route.result {
             let tag = first_tag + flows.len();
-            let flow = chain.flow(&material.recording, &material.credentials, tag).without(&sent);
+            let flow = chain.flow(&sources.recording, &sources.credentials, tag).without(&sent);
             sent.extend(flow.setup.iter().filter(|step| step.is_shared).cloned());
             flows.push(Flow { name: route.client.clone(), every, ..flow });
         }

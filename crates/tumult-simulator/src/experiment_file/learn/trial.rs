@@ -32,14 +32,14 @@ const SETTLING: Duration = Duration::from_millis(200);
 
 /// The facts that all trials need.
 #[derive(Debug)]
-pub(super) struct Material {
+pub(super) struct Sources {
     pub(super) definition: &'static Definition,
     pub(super) recording: Recording,
     pub(super) credentials: Credentials,
 }
 
 pub(super) struct Trial<'a> {
-    material: &'a Material,
+    sources: &'a Sources,
     /// The shared steps that have been sent.
     sent: BTreeSet<Step>,
     /// The setups that have failed, as they are with the tag 0.
@@ -50,7 +50,7 @@ pub(super) struct Trial<'a> {
 }
 
 /// A client whose setup has succeeded.
-pub(super) struct Visitor {
+pub(super) struct ReadyClient {
     client: &'static Client,
     steps: Vec<Step>,
     browser: Browser,
@@ -60,13 +60,13 @@ pub(super) struct Visitor {
 }
 
 impl<'a> Trial<'a> {
-    pub(super) const fn new(material: &'a Material) -> Self {
-        Self { material, sent: BTreeSet::new(), broken: BTreeSet::new(), tag: 0, usual_user: User::Common }
+    pub(super) const fn new(sources: &'a Sources) -> Self {
+        Self { sources, sent: BTreeSet::new(), broken: BTreeSet::new(), tag: 0, usual_user: User::Common }
     }
 
     /// Returns the first guess for some `writes` of a route that works, or the reason for which the first one fails.
     pub(super) fn learn(&mut self, writes: &[usize], has_preamble: bool) -> Result<Chain, String> {
-        let Material { recording, credentials, .. } = self.material;
+        let Sources { recording, credentials, .. } = self.sources;
         let (mut tried, mut reason) = (BTreeSet::new(), None);
         let mut guesses: Vec<Vec<Chain>> =
             writes.iter().take(COMPARED_MAX).map(|write| self.guesses(*write, has_preamble)).collect();
@@ -82,8 +82,8 @@ impl<'a> Trial<'a> {
                 }
                 // The setup of a common user must work for a second client too.
                 let first = if chain.user == User::Common { self.start(&chain).map(drop) } else { Ok(()) };
-                let visitor = first.and_then(|()| self.start(&chain)).inspect_err(|_| _ = self.broken.insert(setup));
-                match visitor.and_then(|mut visitor| visitor.repeat(SETTLING)) {
+                let ready = first.and_then(|()| self.start(&chain)).inspect_err(|_| _ = self.broken.insert(setup));
+                match ready.and_then(|mut ready| ready.repeat(SETTLING)) {
                     Ok(()) => {
                         self.usual_user = if chain.user == User::OfPass { self.usual_user } else { chain.user };
                         return Ok(self.with_read(&chain).unwrap_or(chain));
@@ -100,9 +100,9 @@ impl<'a> Trial<'a> {
         let other = if self.usual_user == User::Common { User::OfClient } else { User::Common };
         let mut users = [self.usual_user, other, User::OfPass];
         // A new password, or the removal of an account, must not lock the other clients out.
-        let call = &self.material.recording.calls[write];
+        let call = &self.sources.recording.calls[write];
         let names_nothing = || {
-            self.material
+            self.sources
                 .recording
                 .values(write)
                 .iter()
@@ -116,9 +116,9 @@ impl<'a> Trial<'a> {
         let mut all = vec![];
         for (value_rank, varied) in values.enumerate() {
             for (user_rank, user) in users.into_iter().enumerate() {
-                for (has_history, is_literal) in [(false, false), (true, false), (false, true)] {
-                    let doubt = value_rank.min(2) + user_rank + usize::from(has_history) + 2 * usize::from(is_literal);
-                    all.push((doubt, Chain { write, user, varied, has_history, is_literal, has_preamble, read: None }));
+                for (has_history, keeps_host) in [(false, false), (true, false), (false, true)] {
+                    let doubt = value_rank.min(2) + user_rank + usize::from(has_history) + 2 * usize::from(keeps_host);
+                    all.push((doubt, Chain { write, user, varied, has_history, keeps_host, has_preamble, read: None }));
                 }
             }
         }
@@ -128,7 +128,7 @@ impl<'a> Trial<'a> {
 
     /// Returns the chain with the first read that shows the effect of its write.
     fn with_read(&mut self, chain: &Chain) -> Option<Chain> {
-        chain.reads(&self.material.recording).into_iter().find_map(|target| {
+        chain.reads(&self.sources.recording).into_iter().find_map(|target| {
             let guess = Chain { read: Some(Read { target, ..Read::default() }), ..chain.clone() };
             let guess = Chain { read: Some(self.examine_read(&guess)?), ..guess };
             self.repeat(&guess).ok().map(|_| guess)
@@ -137,7 +137,7 @@ impl<'a> Trial<'a> {
 
     /// Sends the read of a chain before and after its write. Returns it with its expectation, if it shows a difference.
     fn examine_read(&mut self, chain: &Chain) -> Option<Read> {
-        let (Visitor { client, browser, captures, .. }, flow) = (self.start(chain).ok()?, self.flow(chain));
+        let (ReadyClient { client, browser, captures, .. }, flow) = (self.start(chain).ok()?, self.flow(chain));
         let ([earlier @ .., write, read], [.., written, last]) = (&client.request.0[..], &flow.steps[..]) else {
             return None;
         };
@@ -163,31 +163,31 @@ impl<'a> Trial<'a> {
     }
 
     fn flow(&self, chain: &Chain) -> Flow {
-        let flow = chain.flow(&self.material.recording, &self.material.credentials, self.tag);
+        let flow = chain.flow(&self.sources.recording, &self.sources.credentials, self.tag);
         Flow { name: super::LEARNER.into(), every: EVERY, ..flow }
     }
 
     /// Makes the setup and the passes of a chain.
-    pub(super) fn repeat(&mut self, chain: &Chain) -> Result<Visitor, String> {
-        let mut visitor = self.start(chain)?;
-        visitor.repeat(SETTLING).map(|()| visitor)
+    pub(super) fn repeat(&mut self, chain: &Chain) -> Result<ReadyClient, String> {
+        let mut ready = self.start(chain)?;
+        ready.repeat(SETTLING).map(|()| ready)
     }
 
     /// Makes the setup of a chain, with values that no earlier one has had.
-    fn start(&mut self, chain: &Chain) -> Result<Visitor, String> {
+    fn start(&mut self, chain: &Chain) -> Result<ReadyClient, String> {
         self.tag += 1;
         self.set_up(&self.flow(chain).without(&self.sent))
     }
 
     /// Reads a flow from its text, as a file would have it, and makes its setup.
-    pub(super) fn set_up(&mut self, flow: &Flow) -> Result<Visitor, String> {
+    pub(super) fn set_up(&mut self, flow: &Flow) -> Result<ReadyClient, String> {
         let text = flow.to_string();
         let mut client: Client = toml::from_str(&text).map_err(|error| error.message().to_owned())?;
         client.share_headers();
-        let secrets = self.material.credentials.used_in(&text);
+        let secrets = self.sources.credentials.used_in(&text);
         let mut requests = client.setup.iter_mut().chain(&mut client.request.0);
         requests.try_for_each(|request| variables::fill(request, &secrets)).map_err(|failed| failed.text)?;
-        check::client("flow", &client, self.material.definition).map_err(|problem| problem.to_string())?;
+        check::client("flow", &client, self.sources.definition).map_err(|problem| problem.to_string())?;
         let client: &Client = Box::leak(Box::new(client));
         let (browser, mut captures) = (Browser::new(client), vec![]);
         for (request, step) in client.setup.iter().zip(&flow.setup) {
@@ -196,11 +196,11 @@ impl<'a> Trial<'a> {
             captures = as_recorded(answer, (request, step), session.tab.was_written())?.captures;
             self.sent.extend(step.is_shared.then(|| step.clone()));
         }
-        Ok(Visitor { client, steps: flow.steps.clone(), browser, captures, passes: 0, last: None })
+        Ok(ReadyClient { client, steps: flow.steps.clone(), browser, captures, passes: 0, last: None })
     }
 }
 
-impl Visitor {
+impl ReadyClient {
     /// Sends the passes of a trial, with a `pause` after each.
     pub(super) fn repeat(&mut self, pause: Duration) -> Result<(), String> {
         (0..PASSES).try_for_each(|_| self.pass().inspect(|()| thread::sleep(pause)))
