@@ -271,9 +271,11 @@ fn may_vary(call: &Call, slot: &Slot) -> bool {
 fn template(text: &str, tag: usize, is_constant: bool) -> String {
     let [number, padded] = if is_constant { ["0", "00000000"] } else { ["{n}", "{n:08}"] };
     let suffix = format!("{tag}x{number}");
-    let is_uuid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]) && text.is_ascii();
+    let groups: Vec<usize> = text.split('-').map(str::len).collect();
+    let is_uuid =
+        matches!(groups[..], [8, 4, 4, 4, 12] | [32]) && text.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
     match text.split_once('@') {
-        _ if is_uuid => format!("{}{tag:04}{padded}", &text[..24]),
+        _ if is_uuid => format!("{}{tag:04}{padded}", &text[..text.len() - 12]),
         _ if is_number(text) => format!("{}{number}", 1000 + tag),
         _ if text.contains("://") && text.matches('/').count() == 2 => format!("{text}/{suffix}"),
         Some((user, domain)) if !text.contains(' ') => format!("{user}{suffix}@{domain}"),

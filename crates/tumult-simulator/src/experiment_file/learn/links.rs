@@ -228,8 +228,9 @@ impl Recording {
 /// Returns the method and the path of a call, without IDs and without the names of `stored` things.
 fn route(call: &Call, stored: &BTreeSet<String>) -> String {
     let step = call.rewrite(&mut |Slot { part, name, text }| {
-        let is_version =
-            text.strip_prefix('v').is_some_and(|number| number.chars().all(|c| c.is_numeric() || c == '.'));
+        let is_of_api = matches!(&*name, "" | "api") && text.contains('.');
+        let number = text.strip_prefix('v').or(is_of_api.then_some(&text));
+        let is_version = number.is_some_and(|number| number.chars().all(|c| c.is_numeric() || c == '.'));
         let is_id = is_value(&text) && !is_version || !name.is_empty() && stored.contains(&text);
         (part == Part::Path && is_id).then(|| "{id}".into())
     });
@@ -316,6 +317,15 @@ fn occurrences<'a>(text: &'a str, value: &'a str) -> impl Iterator<Item = Range<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn version_of_an_api_is_no_id() {
+        let of = |target: &str| route(&Call { target: target.into(), ..Call::default() }, &BTreeSet::new());
+        assert_eq!(
+            ["/3.1/lists/7", "/api/2.0/runs", "/v1/releases/2.0"].map(of),
+            [" /3.1/lists/{id}", " /api/2.0/runs", " /v1/releases/{id}"]
+        );
+    }
 
     #[test]
     fn write_after_a_redirect_counts_only_if_it_has_a_body() {
